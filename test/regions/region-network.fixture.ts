@@ -1,5 +1,5 @@
-import type { LinkCondition } from '../faults/chaos/half-pipe.ts';
-import { PeerNetwork } from '../faults/chaos/peer-network.ts';
+import type { LinkCondition } from '../support/cluster/half-pipe.ts';
+import { PeerNetwork } from '../support/cluster/peer-network.ts';
 
 export interface Machine {
   readonly name: string;

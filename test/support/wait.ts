@@ -29,11 +29,15 @@ export async function waitUntil<T>(condition: () => T | Promise<T>, subject?: st
 const isTruthy = <T>(value: T): value is Truthy<T> => Boolean(value);
 
 /** Polls for a fault's effect, which need not occur. Returns false after `timeoutMs`. Tests use `waitUntil`. */
-export async function pollUntil(timeoutMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
+export async function pollUntil(
+  timeoutMs: number,
+  condition: () => boolean | Promise<boolean>,
+  intervalMs: number = pollIntervalMs,
+): Promise<boolean> {
   const deadline = performance.now() + timeoutMs;
   while (performance.now() < deadline) {
     if (await condition()) return true;
-    await pause(pollIntervalMs);
+    await pause(intervalMs);
   }
   return false;
 }

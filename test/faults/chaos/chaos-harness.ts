@@ -1,14 +1,17 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
+import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
-import { type FaultFile, createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
-import { nodeReadyTimeoutMs, nodeRestartDelayMs } from './limits.ts';
-import type { PeerNetwork } from './peer-network.ts';
-import { listPeerEndpoints, type ProxiedCluster } from './proxied-cluster.ts';
-import { pollUntil, pause } from '../../support/wait.ts';
+import { type FaultFile, writeFaultFile } from './fault-file.ts';
+import { nodeRestartDelayMs } from './limits.ts';
+import type { PeerNetwork } from '../../support/cluster/peer-network.ts';
+import { pause, pickRandom, waitUntil } from '../../support/wait.ts';
+
+/** Twice a node's low-space warning threshold. */
+const volumeBytes = 2 * 1024 ** 3;
 
 export interface NodeExit {
   readonly node: string;
@@ -23,7 +26,8 @@ export class ChaosHarness {
   readonly cluster: TestCluster;
   readonly network: PeerNetwork;
   readonly random: () => number;
-  readonly smallDisk: ProxiedCluster['smallDisk'];
+  /** Whether the first node has a volume. Mounting one needs privileges. */
+  readonly hasVolume: boolean;
   readonly exits: NodeExit[] = [];
   /** Exit codes that the active faults may cause, by node name. */
   readonly #allowedExitCodes = new Map<string, readonly number[]>();
@@ -35,13 +39,17 @@ export class ChaosHarness {
   readonly #restarts = new Set<Promise<void>>();
   #isClosed = false;
 
-  constructor(proxied: ProxiedCluster, random: () => number) {
-    this.cluster = proxied.cluster;
-    this.network = proxied.network;
-    this.smallDisk = proxied.smallDisk;
+  /** Prepares a cluster with proxies, which must not have started yet. */
+  constructor(cluster: TestCluster, random: () => number) {
+    this.cluster = cluster;
+    this.network = cluster.network;
+    this.hasVolume = cluster.first.mount({ bytes: volumeBytes, kind: 'tmpfs' });
     this.random = random;
-    for (const node of this.cluster.nodes)
+    for (const node of cluster.nodes) {
+      node.preloads.push(new URL('./node-faults.ts', import.meta.url).href);
+      this.setFaults(node, {});
       node.process.onUnexpectedExit((code, signal) => this.#handleExit(node, signal ?? code ?? 'unknown'));
+    }
   }
 
   get nodes(): readonly TestNode[] {
@@ -55,6 +63,10 @@ export class ChaosHarness {
 
   others(node: TestNode): readonly TestNode[] {
     return this.nodes.filter((other) => other !== node);
+  }
+
+  async pickFollower(): Promise<TestNode> {
+    return pickRandom(this.others(await this.cluster.waitForLeader()), this.random);
   }
 
   /** Marks these exit codes as expected for the node. Pass an empty list when the fault ends. */
@@ -98,10 +110,8 @@ export class ChaosHarness {
     if (node.process.isRunning) limitFileSize(node, bytes);
   }
 
-  setFaults(node: TestNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
-    const endpoint = listPeerEndpoints(this.cluster).find(({ name }) => name === node.name);
-    if (endpoint === undefined) throw new Error(`${node.name} has no peer endpoint`);
-    writeFaultFile(node.configFile, { ...createFaultFileWithNoFaults(endpoint.source), ...faults });
+  setFaults(node: TestNode, faults: Partial<FaultFile>): void {
+    writeFaultFile(node.configFile, faults);
   }
 
   /**
@@ -109,25 +119,17 @@ export class ChaosHarness {
    * still be active. Throws on timeout.
    */
   async waitUntilReady(node: TestNode): Promise<void> {
-    const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
-      if (!node.process.isRunning) return false;
-      const response = await node.call('GET', 'sys/health?standbyok=true&haunhealthycode=200').catch(() => undefined);
-      return response?.status === 200;
-    });
-    if (!isReady) throw new Error(`${node.name} is not ready after ${nodeReadyTimeoutMs} ms; see ${node.logFile}`);
+    // `node.until` would reject at an exit, after which this harness restarts the node.
+    await waitUntil(() => this.isReady(node), `${node.name} to be ready; see ${node.logFile}`);
+  }
+
+  async isReady(node: TestNode): Promise<boolean> {
+    return (await tryCall(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200'))?.status === 200;
   }
 
   /** Returns the value of a metric, or undefined if the node does not respond. */
   async metric(node: TestNode, name: string): Promise<number | undefined> {
-    const response = await sendAdminRequest({
-      address: node.http,
-      caFile: this.cluster.caFile,
-      method: 'GET',
-      path: 'sys/metrics',
-      token: this.cluster.metricsToken,
-    }).catch(() => undefined);
-    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(response?.text ?? '')?.[1];
-    return found === undefined ? undefined : Number(found);
+    return (await fetchNodeMetrics(this.cluster, node).catch(() => undefined))?.get(name);
   }
 
   /** Returns the node's log from the given byte offset. */
@@ -158,6 +160,16 @@ export class ChaosHarness {
     });
     this.#restarts.add(restart);
   }
+}
+
+/** Sends a request to a node that may be down, paused or stalled. Returns undefined if it does not respond in time. */
+export async function tryCall(
+  node: TestNode,
+  method: string,
+  path: string,
+  body?: JsonFields,
+): Promise<AdminResponse | undefined> {
+  return await node.call(method, path, { body, withinMs: 10_000 }).catch(() => undefined);
 }
 
 function limitFileSize(node: TestNode, bytes: number | undefined): void {

@@ -1,5 +1,5 @@
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import type { ChaosHarness } from './chaos-harness.ts';
+import { type ChaosHarness, tryCall } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import type { ClockFault } from './fault-file.ts';
 import { pollUntil, pickRandom } from '../../support/wait.ts';
@@ -67,7 +67,7 @@ async function skewClock(
 
 /** Returns how far the node's wall clock is ahead of this process's clock. */
 async function readClockOffsetMs(node: TestNode): Promise<number | undefined> {
-  const response = await node.call('GET', 'sys/health?standbyok=true').catch(() => undefined);
+  const response = await tryCall(node, 'GET', 'sys/health?standbyok=true');
   const seconds = response?.body['server_time_utc'];
   return typeof seconds === 'number' ? seconds * second - Date.now() : undefined;
 }

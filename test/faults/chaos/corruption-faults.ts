@@ -1,5 +1,5 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
@@ -34,7 +34,7 @@ async function corruptFile(
 ): Promise<InjectedFault> {
   const node = pickRandom(harness.nodes, harness.random);
   await harness.stop(node);
-  const home = dirname(node.configFile);
+  const home = node.folder;
   const [data, backup] = [join(home, 'data'), join(home, 'data.kept')];
   cpSync(data, backup, { recursive: true, preserveTimestamps: true });
   const file = pickRandom(findFiles(join(home, options.folder), options.files), harness.random);
@@ -48,7 +48,7 @@ async function corruptFile(
   return {
     target: `${node.name}, ${file.slice(home.length + 1)}`,
     heal: async () => {
-      await pollUntil(outcomeWithinMs, async () => isRefused() || (await isReady(node)));
+      await pollUntil(outcomeWithinMs, async () => isRefused() || (await harness.isReady(node)));
       const reason = isRefused() ? /^lockstep: (.*)$/m.exec(harness.logSince(node, logged))?.[1] : undefined;
       // Restore the backup only if the node refused to start. A node that rejoined the cluster may have cast Raft
       // votes, which the backup would erase.
@@ -73,11 +73,6 @@ async function restore(
   for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true });
   cpSync(backup, data, { recursive: true, preserveTimestamps: true });
   harness.start(node);
-}
-
-async function isReady(node: TestNode): Promise<boolean> {
-  const response = await node.call('GET', 'sys/health?standbyok=true&haunhealthycode=200').catch(() => undefined);
-  return response?.status === 200;
 }
 
 function findFiles(folder: string, names: RegExp): readonly string[] {

@@ -28,7 +28,7 @@ export const diskFaults: readonly Fault[] = [
   },
   {
     name: 'disk fills up',
-    unavailable: ({ smallDisk }) => (smallDisk === undefined ? 'cannot mount a tmpfs on this machine' : undefined),
+    unavailable: ({ hasVolume }) => (hasVolume ? undefined : 'cannot mount a tmpfs on this machine'),
     inject: (harness) => Promise.resolve(fillDisk(harness)),
   },
   { name: 'failing fsync', inject: async (harness) => injectFailingSync(harness, await pickNode(harness)) },
@@ -57,13 +57,11 @@ function injectFileSizeLimit(harness: ChaosHarness, node: TestNode): InjectedFau
  * write fails.
  */
 function fillDisk(harness: ChaosHarness): InjectedFault {
-  const { smallDisk } = harness;
-  const node = harness.nodes.find(({ name }) => name === smallDisk?.node);
-  if (smallDisk === undefined || node === undefined) throw new Error('no node has a small disk');
+  const node = harness.cluster.first;
   harness.allowExitCodes(node, [exitCodeDiskFailure]);
   const before = harness.countExits(node, exitCodeDiskFailure);
-  smallDisk.disk.fill(Math.floor(harness.random() * freeBytesMax));
-  return trackFatalFault(harness, { node, before, logPattern: /"disk":"exhausted"/, end: () => smallDisk.disk.free() });
+  node.disk.fill(Math.floor(harness.random() * freeBytesMax));
+  return trackFatalFault(harness, { node, before, logPattern: /"disk":"exhausted"/, end: () => node.disk.free() });
 }
 
 function injectFailingSync(harness: ChaosHarness, node: TestNode): InjectedFault {

@@ -1,10 +1,10 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { corruptDataExitCode } from './corruption-faults.ts';
-import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
+import { pollUntil, pause } from '../../support/wait.ts';
 
 /**
  * Minimum number of log entries written after the data directory is copied, so that the copy is certain to be out of
@@ -101,7 +101,7 @@ function startAndExpectDetection(
 }
 
 async function pickFollower(harness: ChaosHarness): Promise<Folders & { readonly node: TestNode }> {
-  const node = pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
+  const node = await harness.pickFollower();
   return { node, ...getFolders(node) };
 }
 
@@ -111,8 +111,7 @@ interface Folders {
   readonly older: string;
 }
 
-function getFolders(node: TestNode): Folders {
-  const home = dirname(node.configFile);
+function getFolders({ folder: home }: TestNode): Folders {
   return { data: join(home, 'data'), backup: join(home, 'data.kept'), older: join(home, 'data.older') };
 }
 

@@ -24,19 +24,13 @@ export type DiskFault =
   | { readonly kind: 'stalled-sync' };
 
 export interface FaultFile {
-  /** Source IP address of the node's outbound connections. */
-  readonly source: string;
   readonly clock: ClockFault;
   readonly disk: DiskFault;
 }
 
-export function createFaultFileWithNoFaults(source: string): FaultFile {
-  return { source, clock: { kind: 'accurate' }, disk: { kind: 'healthy' } };
-}
-
 /** Replaces the fault file atomically, because the node may read it at any time. */
-export function writeFaultFile(configFile: string, faults: FaultFile): void {
+export function writeFaultFile(configFile: string, faults: Partial<FaultFile>): void {
   const file = join(dirname(configFile), faultFileName);
-  writeFileSync(`${file}.new`, JSON.stringify(faults));
+  writeFileSync(`${file}.new`, JSON.stringify({ clock: { kind: 'accurate' }, disk: { kind: 'healthy' }, ...faults }));
   renameSync(`${file}.new`, file);
 }

@@ -1,7 +1,3 @@
-/** Maximum bytes buffered per direction of a proxied connection, about one TCP window. */
-export const proxyQueuedBytesMax: number = 1024 * 1024;
-/** Timeout for a proxy's connection to its node. */
-export const proxyConnectTimeoutMs = 2_000;
 /**
  * Number of KV secrets that the linearizability workload uses at a time. Kept small so that concurrent operations hit
  * the same secret.
@@ -39,5 +35,3 @@ export const combinedFaultProbability = 0.3;
  * cut network link was idle.
  */
 export const faultInjectionAttemptsMax = 3;
-/** Time allowed for a node to start and unseal, even on a busy machine. */
-export const nodeReadyTimeoutMs = 60_000;

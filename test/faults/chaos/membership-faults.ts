@@ -1,6 +1,6 @@
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import type { ChaosHarness } from './chaos-harness.ts';
+import { type ChaosHarness, tryCall } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
 
@@ -16,14 +16,10 @@ const changeInFlightMs = 60;
 /** Faults that change the voters or the leader under load. */
 export const membershipFaults: readonly Fault[] = [
   { name: 'leadership moved about', inject: (harness) => Promise.resolve(transferRepeatedly(harness)) },
-  { name: 'follower demoted', inject: async (harness) => await demote(harness, await pickFollower(harness)) },
+  { name: 'follower demoted', inject: async (harness) => await demote(harness, await harness.pickFollower()) },
   { name: 'leader demoted', inject: async (harness) => await demote(harness, await harness.cluster.waitForLeader()) },
   { name: 'demoted, the leader killed meanwhile', inject: async (harness) => await demoteAndKillLeader(harness) },
 ];
-
-async function pickFollower(harness: ChaosHarness): Promise<TestNode> {
-  return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
-}
 
 /** Transfers leadership repeatedly, letting the leader choose its successor. */
 function transferRepeatedly(harness: ChaosHarness): InjectedFault {
@@ -101,9 +97,7 @@ async function ensureRole(harness: ChaosHarness, node: TestNode, role: 'learner'
 
 /** Returns the node's role according to the leader, or undefined if the request fails. */
 async function getRole(harness: ChaosHarness, node: TestNode): Promise<string | undefined> {
-  const response = await pickRandom(harness.nodes, harness.random)
-    .call('GET', 'sys/cluster/members')
-    .catch(() => undefined);
+  const response = await tryCall(pickRandom(harness.nodes, harness.random), 'GET', 'sys/cluster/members');
   const data: unknown = response?.status === 200 ? response.body['data'] : undefined;
   if (typeof data !== 'object' || data === null || !('members' in data) || !Array.isArray(data.members))
     return undefined;
@@ -116,5 +110,5 @@ async function requestChange(
   action: 'transfer' | 'demote' | 'promote',
   body: { readonly node?: string },
 ): Promise<AdminResponse | undefined> {
-  return await through.call('POST', `sys/cluster/${action}`, { body: { ...body } }).catch(() => undefined);
+  return await tryCall(through, 'POST', `sys/cluster/${action}`, body);
 }

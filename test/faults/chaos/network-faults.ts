@@ -1,7 +1,7 @@
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
-import type { LinkCondition } from './half-pipe.ts';
+import type { LinkCondition } from '../../support/cluster/half-pipe.ts';
 import { pause, pickRandom, shuffle } from '../../support/wait.ts';
 
 const cut: LinkCondition = { kind: 'cut' };

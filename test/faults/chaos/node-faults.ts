@@ -1,17 +1,14 @@
-// Test-only module, loaded into a node with `node --import`. Sets the source address of outbound connections and
-// injects the clock and disk faults listed in the fault file.
+// Test-only module, loaded into a node with `node --import`. Injects the faults listed in the fault file.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
 import { interceptFsyncCalls, type FsyncInterceptor } from '../../support/patch-syncs.ts';
-import { dialFrom } from './dial-from.ts';
 import { type FaultFile, faultFileName, faultFilePollMs } from './fault-file.ts';
 
 if (isMainThread) {
   const config = process.argv[process.argv.indexOf('--config') + 1] ?? '';
   const faults = watchFaultFile(join(dirname(config), faultFileName));
-  dialFrom(faults().source);
   patchClock(faults);
   await patchDisk(faults);
   // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the process.

@@ -2,7 +2,7 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { isProcessStopped } from './process-state.ts';
-import { pollUntil, pause, pickRandom, shuffle } from '../../support/wait.ts';
+import { pollUntil, pause, shuffle } from '../../support/wait.ts';
 
 const startedWithinMs = 30_000;
 const compactTimeoutMs = 5_000;
@@ -18,7 +18,7 @@ export const processFaults: readonly Fault[] = [
     name: 'leader killed',
     inject: async (harness) => await killNodes(harness, [await harness.cluster.waitForLeader()]),
   },
-  { name: 'follower killed', inject: async (harness) => await killNodes(harness, [await pickFollower(harness)]) },
+  { name: 'follower killed', inject: async (harness) => await killNodes(harness, [await harness.pickFollower()]) },
   {
     name: 'minority killed',
     unavailable: ({ minority }) => (minority < 2 ? 'one node is a minority already' : undefined),
@@ -33,17 +33,13 @@ export const processFaults: readonly Fault[] = [
   },
   { name: 'all killed', inject: async (harness) => await killNodes(harness, harness.nodes) },
   { name: 'leader paused', inject: async (harness) => await pauseNodes([await harness.cluster.waitForLeader()]) },
-  { name: 'follower paused', inject: async (harness) => await pauseNodes([await pickFollower(harness)]) },
+  { name: 'follower paused', inject: async (harness) => await pauseNodes([await harness.pickFollower()]) },
   {
     name: 'all but one paused',
     inject: async (harness) => await pauseNodes(shuffle(harness.nodes, harness.random).slice(1)),
   },
   { name: 'rolling restart', inject: async (harness) => await restartInTurn(harness) },
 ];
-
-async function pickFollower(harness: ChaosHarness): Promise<TestNode> {
-  return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
-}
 
 async function killNodes(harness: ChaosHarness, nodes: readonly TestNode[]): Promise<InjectedFault> {
   const pids = nodes.map((node) => node.process.pid);
@@ -52,7 +48,7 @@ async function killNodes(harness: ChaosHarness, nodes: readonly TestNode[]): Pro
     target: joinNames(nodes),
     heal: async () => {
       for (const node of nodes) harness.start(node);
-      await waitUntilReady(harness, nodes);
+      await Promise.all(nodes.map((node) => harness.waitUntilReady(node)));
       const hasRestarted = nodes.every((node, at) => node.process.pid !== pids[at]);
       return hasRestarted ? `${nodes.length} new processes` : undefined;
     },
@@ -61,14 +57,14 @@ async function killNodes(harness: ChaosHarness, nodes: readonly TestNode[]): Pro
 
 /** Kills a follower and compacts the other nodes' logs, so that it must catch up from a snapshot. */
 async function forceSnapshotCatchUp(harness: ChaosHarness): Promise<InjectedFault> {
-  const node = await pickFollower(harness);
+  const node = await harness.pickFollower();
   await harness.kill(node);
   return {
     target: node.name,
     heal: async () => {
       await compactOthers(harness, node);
       harness.start(node);
-      await waitUntilReady(harness, [node]);
+      await harness.waitUntilReady(node);
       let installed = 0;
       await pollUntil(startedWithinMs, async () => {
         installed = (await harness.metric(node, 'lockstep_raft_snapshots_installed_total')) ?? 0;
@@ -81,10 +77,9 @@ async function forceSnapshotCatchUp(harness: ChaosHarness): Promise<InjectedFaul
 
 async function compactOthers(harness: ChaosHarness, node: TestNode): Promise<void> {
   for (const other of harness.others(node))
-    await Promise.race([
-      other.call('POST', 'sys/storage/raft/compact', { body: {} }).catch(() => undefined),
-      pause(compactTimeoutMs),
-    ]);
+    await other
+      .call('POST', 'sys/storage/raft/compact', { body: {}, withinMs: compactTimeoutMs })
+      .catch(() => undefined);
 }
 
 /** Repeatedly kills a follower while it starts, catches up or installs a snapshot. */
@@ -92,7 +87,7 @@ async function injectCrashLoop(
   harness: ChaosHarness,
   { isBehind }: { readonly isBehind: boolean },
 ): Promise<InjectedFault> {
-  const node = await pickFollower(harness);
+  const node = await harness.pickFollower();
   await harness.kill(node);
   const loop = async (): Promise<void> => {
     if (isBehind) await pause(missedMs);
@@ -109,7 +104,7 @@ async function injectCrashLoop(
     heal: async () => {
       await looping;
       harness.start(node);
-      await waitUntilReady(harness, [node]);
+      await harness.waitUntilReady(node);
       return `${crashes + 1} kills`;
     },
   };
@@ -134,15 +129,11 @@ async function restartInTurn(harness: ChaosHarness): Promise<InjectedFault> {
   for (const node of harness.nodes) {
     await harness.stop(node);
     harness.start(node);
-    await waitUntilReady(harness, [node]);
+    await harness.waitUntilReady(node);
   }
   const hasRestarted = harness.nodes.every((node, at) => node.process.pid !== pids[at]);
   const observed = hasRestarted ? `${harness.nodes.length} new processes` : undefined;
   return { target: 'all in turn', holdMs: 0, heal: () => Promise.resolve(observed) };
-}
-
-async function waitUntilReady(harness: ChaosHarness, nodes: readonly TestNode[]): Promise<void> {
-  await Promise.all(nodes.map((node) => harness.waitUntilReady(node)));
 }
 
 function joinNames(nodes: readonly TestNode[]): string {

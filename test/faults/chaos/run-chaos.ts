@@ -1,6 +1,6 @@
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { ChaosHarness } from './chaos-harness.ts';
 import { type WorkloadCheckResult, checkWorkloads, formatWorkloadReportRows } from './check-loads.ts';
 import { clockFaults } from './clock-faults.ts';
@@ -14,7 +14,6 @@ import { diskRollbackFaults } from './disk-rollback-faults.ts';
 import { membershipFaults } from './membership-faults.ts';
 import { networkFaults } from './network-faults.ts';
 import { processFaults } from './process-faults.ts';
-import { startProxiedCluster } from './proxied-cluster.ts';
 import { type InjectedBugName, injectedBugModules } from './sabotages.ts';
 import { type Workloads, createWorkloads, WorkloadRunner } from './workers.ts';
 
@@ -48,19 +47,24 @@ const allFaults: readonly Fault[] = [
 
 /** Runs a cluster under load and faults, then heals it and verifies every acknowledged result. */
 export async function runChaos(options: ChaosOptions, report: (line: string) => void): Promise<ChaosResult> {
-  const folder = createTemporaryFolder('lockstep-chaos-');
-  if (options.keep === true) report(`the cluster's folder is ${folder.path}`);
   const random = createSeededRandom(options.seed);
   const { nodes } = options;
   const nodeArguments = options.sabotage === undefined ? [] : ['--import', injectedBugModules[options.sabotage]];
-  const settings = { nodes, random, report, nodeArguments, hasSmallDisk: true };
-  const proxied = await startProxiedCluster({ directory: folder.path, ...settings });
-  const harness = new ChaosHarness(proxied, random);
+  await using cluster = await TestCluster.create({
+    nodes,
+    hasTls: true,
+    hasKv: true,
+    nodeArguments,
+    proxies: { random },
+  });
+  if (options.keep === true) cluster.keep();
+  const harness = new ChaosHarness(cluster, random);
   try {
-    await setUpPki(harness.cluster);
-    await setUpAccessRevocationWorkload(harness.cluster);
+    await cluster.start();
+    await setUpPki(cluster);
+    await setUpAccessRevocationWorkload(cluster);
     const loads = createWorkloads(random);
-    const workers = new WorkloadRunner(harness.cluster, loads, { random, thinkTimeMs: workerThinkTimeMs });
+    const workers = new WorkloadRunner(cluster, loads, { random, thinkTimeMs: workerThinkTimeMs });
     const faults = new FaultScheduler(harness, {
       faults: allFaults.filter(({ name }) => name.includes(options.only ?? '')),
       report,
@@ -71,13 +75,10 @@ export async function runChaos(options: ChaosOptions, report: (line: string) => 
     await workers.stop();
     const elapsedMs = performance.now() - startedMs;
     report('no more faults; reading everything back from every node');
-    const checked = await checkWorkloads(harness.cluster, loads);
+    const checked = await checkWorkloads(cluster, loads);
     return buildResult({ arena: harness, loads, workers, faults, elapsedMs, ...checked });
   } finally {
     await harness.close();
-    await proxied.stop();
-    if (options.keep === true) folder.keep();
-    else folder.remove();
   }
 }
 

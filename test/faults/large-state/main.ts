@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { BenchmarkArgs } from '../../support/benchmark-args.ts';
 import { runLargeState } from './run-large-state.ts';
 import { runLowSpace } from './run-low-space.ts';
-import { MiB } from './volume-cluster.ts';
+import { MiB } from './seeded-cluster.ts';
 
 const usage = `usage: npm run test:system -- large-state [--size MIB] [--outage SECONDS] [--cache FOLDER]
        npm run test:system -- low-space

@@ -5,16 +5,26 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { recordFigure } from '../../support/figures.ts';
 import { pause } from '../../support/wait.ts';
-import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { TestCluster, type TestClusterOptions } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { WriteWorkload } from '../upgrade/write-load.ts';
 import { StepRecorder } from './step-recorder.ts';
 import {
+  invite,
   MiB,
-  smallClusterConfig,
-  VolumeCluster,
-  type VolumeClusterOptions,
-  type VolumeNode,
-} from './volume-cluster.ts';
+  printLogTails,
+  promote,
+  readMetric,
+  requireSeededRecords,
+  runCli,
+  seedCluster,
+  type SeededCluster,
+  smallClusterSettings,
+  startCorrupted,
+  waitUntilCaughtUp,
+  requireNoExit,
+  waitForTransfer,
+} from './seeded-cluster.ts';
 
 export interface LargeStateOptions {
   readonly stateBytes: number;
@@ -23,8 +33,7 @@ export interface LargeStateOptions {
   readonly report: (line: string) => void;
 }
 
-interface Run extends LargeStateOptions {
-  readonly cluster: VolumeCluster;
+interface Run extends LargeStateOptions, SeededCluster {
   readonly load: WriteWorkload;
   readonly steps: StepRecorder;
 }
@@ -42,23 +51,23 @@ const transferPollIntervalMs = 5;
 
 /** Runs every operation that copies the whole state, under load. Throws if a guarantee in test/faults/README.md is violated. */
 export async function runLargeState(options: LargeStateOptions): Promise<void> {
-  const { report } = options;
-  const cluster = new VolumeCluster(await TestCluster.create({ nodes: 0 }), buildClusterOptions(options));
+  const { stateBytes, cache, report } = options;
+  await using cluster = await TestCluster.create(buildClusterOptions(stateBytes));
   let load: WriteWorkload | undefined;
   try {
-    await cluster.start();
-    report(`node-1 has ${cluster.records.count} records, ${Math.round(cluster.records.bytes / MiB)} MiB`);
-    for (const name of ['node-2', 'node-3']) await addNode({ ...options, cluster }, name);
+    const seeded = await seedCluster(cluster, { stateBytes, secretBytes: 400 }, cache);
+    report(`node-1 has ${seeded.records.count} records, ${Math.round(seeded.records.bytes / MiB)} MiB`);
+    for (const name of ['node-2', 'node-3']) await addNode({ ...seeded, report }, name);
     load = new WriteWorkload(cluster.nodes, writePauseMs);
     await load.progress();
-    await runSteps({ ...options, cluster, load, steps: new StepRecorder(cluster, load, report) });
+    await runSteps({ ...options, ...seeded, load, steps: new StepRecorder(seeded, load, report) });
     const failures = JSON.stringify(Object.fromEntries(load.failures));
     report(`${load.acknowledged.length} writes acknowledged, 0 lost; failed, by status (0: no response): ${failures}`);
   } catch (error) {
-    console.error(cluster.formatLogs());
+    printLogTails(cluster);
     throw error;
   } finally {
-    await Promise.all([load?.stop(), cluster.close()]);
+    await load?.stop();
   }
 }
 
@@ -66,23 +75,24 @@ export async function runLargeState(options: LargeStateOptions): Promise<void> {
  * From a GiB, the nodes have the default configuration and volumes of four times the state. Below that, the space that must
  * stay free and LevelDB's write buffers would take most of such a volume, so they are added.
  */
-function buildClusterOptions({ stateBytes, cache }: LargeStateOptions): VolumeClusterOptions {
+function buildClusterOptions(stateBytes: number): TestClusterOptions {
   const isFullSize = stateBytes >= GiB;
   const isRoot = /^\s*0\s+0\s+4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
   return {
-    stateBytes,
-    secretBytes: 400,
-    volumeBytes: 4 * stateBytes + (isFullSize ? 0 : 128 * MiB),
-    volumeKind: isRoot && stateBytes >= 128 * MiB ? 'ext4' : 'tmpfs',
-    config: isFullSize ? { disk: { ballast_bytes: 64 * MiB } } : smallClusterConfig,
-    cache,
+    nodes: 0,
+    hasKv: true,
+    volume: {
+      bytes: 4 * stateBytes + (isFullSize ? 0 : 128 * MiB),
+      kind: isRoot && stateBytes >= 128 * MiB ? 'ext4' : 'tmpfs',
+    },
+    settings: isFullSize ? { disk: { ballast_bytes: 64 * MiB } } : smallClusterSettings,
   };
 }
 
 async function runSteps(run: Run): Promise<void> {
   const { cluster, load, steps } = run;
   const [, follower] = cluster.nodes;
-  assert(follower !== undefined && follower !== (await cluster.findLeader()));
+  assert(follower !== undefined && follower !== (await cluster.waitForLeader()));
   const backup = await steps.run('taking a backup', () => takeBackup(run));
   const added = await steps.run('adding a node', () => addNode(run, 'node-4'));
   await steps.run('repairing a corrupt node', () => repair(run, follower));
@@ -90,8 +100,11 @@ async function runSteps(run: Run): Promise<void> {
   await steps.run('removing the added node', async () => {
     await load.verify([...load.acknowledged], 'present', [added]);
     await added.process.stop();
-    await cluster.requireSeededRecords(added);
-    await cluster.remove(added);
+    await requireSeededRecords(run, added);
+    requireNoExit(cluster);
+    await (await cluster.waitForLeader()).data('POST', 'sys/cluster/remove', { node: added.name });
+    cluster.nodes.splice(cluster.nodes.indexOf(added), 1);
+    added.unmount();
   });
   await steps.run('killing the leader during a transfer', () => killLeaderDuringTransfer(run));
   const before = [...load.acknowledged];
@@ -107,28 +120,29 @@ async function runSteps(run: Run): Promise<void> {
     'absent',
     cluster.nodes,
   );
-  cluster.requireNoExit();
-  await Promise.all(cluster.nodes.map((node) => node.process.stop()));
-  for (const node of cluster.nodes) await cluster.requireSeededRecords(node);
+  requireNoExit(cluster);
+  await cluster.stop();
+  for (const node of cluster.nodes) await requireSeededRecords(run, node);
 }
 
-async function takeBackup({ cluster, report }: Run): Promise<Backup> {
-  const leader = await cluster.findLeader();
-  const firstMs = await measureFirstBytesMs(cluster, leader);
+async function takeBackup(run: Run): Promise<Backup> {
+  const { cluster, report } = run;
+  const leader = await cluster.waitForLeader();
+  const firstMs = await measureFirstBytesMs(run, leader);
   report(`  the first MiB arrived after ${Math.round(firstMs)} ms`);
   recordFigure('first MiB of a backup (ms)', firstMs);
   const [file, begunMs] = [join(cluster.directory, 'backup.snapshot'), performance.now()];
-  await cluster.runCli(leader, 'snapshot', 'save', file);
-  report(`  saved ${Math.round(statSync(file).size / MiB)} MiB in ${formatDuration(cluster, begunMs)}`);
+  await runCli(run, leader, 'snapshot', 'save', file);
+  report(`  saved ${Math.round(statSync(file).size / MiB)} MiB in ${formatDuration(run, begunMs)}`);
   return { file, begunMs, endedMs: performance.now() };
 }
 
 /** Requests a backup, and disconnects after a MiB, which is more than any header. */
-async function measureFirstBytesMs({ rootToken, timeoutMs }: VolumeCluster, node: VolumeNode): Promise<number> {
+async function measureFirstBytesMs({ timeoutMs }: Run, node: TestNode): Promise<number> {
   const startedMs = performance.now();
   const options = {
     ca: readFileSync(node.caFile),
-    headers: { 'X-Vault-Token': rootToken },
+    headers: { 'X-Vault-Token': node.rootToken },
     signal: AbortSignal.timeout(timeoutMs),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -142,50 +156,53 @@ async function measureFirstBytesMs({ rootToken, timeoutMs }: VolumeCluster, node
   return assert.fail(`the backup failed with ${response.statusCode}: ${received.toString('utf8', 0, 500)}`);
 }
 
-async function addNode({ cluster, report }: Pick<Run, 'cluster' | 'report'>, name: string): Promise<VolumeNode> {
+async function addNode(run: SeededCluster & Pick<Run, 'report'>, name: string): Promise<TestNode> {
+  const { cluster, report } = run;
   const node = await cluster.createNode(name);
   const startedMs = performance.now();
-  await cluster.invite(node);
-  await cluster.waitUntilServing(node);
-  report(`  ${name} started and caught up in ${formatDuration(cluster, startedMs)}`);
-  assert((await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
-  await cluster.promote(node);
+  await invite(run, node);
+  await waitUntilCaughtUp(run, node);
+  report(`  ${name} started and caught up in ${formatDuration(run, startedMs)}`);
+  assert((await readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
+  await promote(run, node);
   return node;
 }
 
-async function repair({ cluster, report }: Run, node: VolumeNode): Promise<void> {
+async function repair(run: Run, node: TestNode): Promise<void> {
   await node.process.stop();
-  await cluster.startCorrupted(node);
+  await startCorrupted(run, node);
   const detectedMs = performance.now();
-  await cluster.waitUntilServing(node);
-  report(`  ${node.name} replaced its state in ${formatDuration(cluster, detectedMs)}`);
-  assert.equal(await cluster.readMetric(node, 'lockstep_state_refetched_total'), 1);
+  await waitUntilCaughtUp(run, node);
+  run.report(`  ${node.name} replaced its state in ${formatDuration(run, detectedMs)}`);
+  assert.equal(await readMetric(node, 'lockstep_state_refetched_total'), 1);
 }
 
 /** Stops a follower while more clients write as fast as they can. It must catch up from the leader's log. */
-async function restartAfterOutage({ cluster, outageMs, report }: Run, node: VolumeNode): Promise<void> {
-  const leader = await cluster.findLeader();
+async function restartAfterOutage(run: Run, node: TestNode): Promise<void> {
+  const { cluster, outageMs, report } = run;
+  const leader = await cluster.waitForLeader();
   await node.process.stop();
-  const indexBefore = await cluster.readMetric(leader, 'lockstep_raft_commit_index');
+  const indexBefore = await readMetric(leader, 'lockstep_raft_commit_index');
   const burst = new WriteWorkload([leader, leader], 0, 'burst');
   try {
-    await Promise.all([pause(outageMs), cluster.requireSeededRecords(node)]);
+    await Promise.all([pause(outageMs), requireSeededRecords(run, node)]);
   } finally {
     await burst.stop();
   }
-  const missed = (await cluster.readMetric(leader, 'lockstep_raft_commit_index')) - indexBefore;
-  report(`  ${node.name} missed ${missed} entries, and serves after ${await restart(cluster, node)}`);
-  assert.equal(await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total'), 0, 'it needed a snapshot');
+  const missed = (await readMetric(leader, 'lockstep_raft_commit_index')) - indexBefore;
+  report(`  ${node.name} missed ${missed} entries, and serves after ${await restart(run, node)}`);
+  assert.equal(await readMetric(node, 'lockstep_raft_snapshots_installed_total'), 0, 'it needed a snapshot');
   await burst.verify(burst.acknowledged, 'present', [node]);
 }
 
-async function killLeaderDuringTransfer({ cluster, steps, report }: Run): Promise<void> {
-  const leader = await cluster.findLeader();
+async function killLeaderDuringTransfer(run: Run): Promise<void> {
+  const { cluster, steps, report } = run;
+  const leader = await cluster.waitForLeader();
   const node = await cluster.createNode('node-5');
-  const { bytes } = cluster.records;
-  await cluster.invite(node);
+  const { bytes } = run.records;
+  await invite(run, node);
   const readReceivedBytes = (): number => measureDirectory(join(node.dataDirectory, 'state'));
-  await cluster.waitFor('the transfer to start', () => readReceivedBytes() > bytes / 4, transferPollIntervalMs);
+  await waitForTransfer(run, 'the transfer to start', () => readReceivedBytes() > bytes / 4, transferPollIntervalMs);
   // Pause the receiver, so that the transfer cannot end before the leader does.
   node.process.pause();
   const [receivedBytes, killedMs] = [readReceivedBytes(), performance.now()];
@@ -194,30 +211,31 @@ async function killLeaderDuringTransfer({ cluster, steps, report }: Run): Promis
   await elected;
   assert(receivedBytes < bytes, 'the transfer ended before the leader was killed');
   report(`  killed at ${Math.round((100 * receivedBytes) / bytes)}%; a new leader after ${formatSeconds(killedMs)}`);
-  report(`  ${leader.name} serves ${await restart(cluster, leader)} after its start`);
-  await cluster.waitUntilServing(node);
-  report(`  ${node.name} caught up ${formatDuration(cluster, killedMs)} after the kill`);
+  report(`  ${leader.name} serves ${await restart(run, leader)} after its start`);
+  await waitUntilCaughtUp(run, node);
+  report(`  ${node.name} caught up ${formatDuration(run, killedMs)} after the kill`);
   await node.process.stop();
-  await cluster.requireSeededRecords(node);
-  report(`  after an orderly stop, it serves ${await restart(cluster, node)} after its start`);
-  await cluster.promote(node);
+  await requireSeededRecords(run, node);
+  report(`  after an orderly stop, it serves ${await restart(run, node)} after its start`);
+  await promote(run, node);
 }
 
 /** Restores the backup and waits for every node. Returns the time at which the command ended. */
-async function restore({ cluster, report }: Run, { file }: Backup): Promise<number> {
+async function restore(run: Run, backup: Backup): Promise<number> {
+  const { cluster, report } = run;
   const startedMs = performance.now();
-  await cluster.runCli(await cluster.findLeader(), 'snapshot', 'restore', file);
+  await runCli(run, await cluster.waitForLeader(), 'snapshot', 'restore', backup.file);
   const restoredMs = performance.now();
-  for (const node of cluster.nodes) await cluster.waitUntilServing(node);
-  report(`  every node serves after ${formatDuration(cluster, startedMs)}`);
+  for (const node of cluster.nodes) await waitUntilCaughtUp(run, node);
+  report(`  every node serves after ${formatDuration(run, startedMs)}`);
   return restoredMs;
 }
 
 /** Starts a stopped node, and returns the time until it serves. */
-async function restart(cluster: VolumeCluster, node: VolumeNode): Promise<string> {
+async function restart(run: Run, node: TestNode): Promise<string> {
   const startedMs = performance.now();
-  await node.open();
-  await cluster.waitUntilServing(node);
+  node.spawn();
+  await waitUntilCaughtUp(run, node);
   return formatSeconds(startedMs);
 }
 
@@ -237,7 +255,7 @@ function formatSeconds(sinceMs: number): string {
   return `${((performance.now() - sinceMs) / 1_000).toFixed(1)} s`;
 }
 
-function formatDuration({ records }: VolumeCluster, sinceMs: number): string {
+function formatDuration({ records }: SeededCluster, sinceMs: number): string {
   const secondsPerGiB = (performance.now() - sinceMs) / 1_000 / (records.bytes / GiB);
   return `${formatSeconds(sinceMs)} (${Math.round(secondsPerGiB)} s/GiB)`;
 }

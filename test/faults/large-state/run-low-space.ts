@@ -1,12 +1,25 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { WriteWorkload } from '../upgrade/write-load.ts';
 import { StepRecorder } from './step-recorder.ts';
-import { MiB, smallClusterConfig, VolumeCluster, type VolumeNode } from './volume-cluster.ts';
+import {
+  invite,
+  MiB,
+  printLogTails,
+  promote,
+  readMetric,
+  requireSeededRecords,
+  runCli,
+  seedCluster,
+  type SeededCluster,
+  smallClusterSettings,
+  startCorrupted,
+  waitUntilCaughtUp,
+} from './seeded-cluster.ts';
 
-interface Run {
-  readonly cluster: VolumeCluster;
+interface Run extends SeededCluster {
   readonly load: WriteWorkload;
   readonly steps: StepRecorder;
   readonly report: (line: string) => void;
@@ -23,47 +36,42 @@ const spaceError = /not enough disk space for .*needs \d+ MiB.* \d+ MiB free.*en
  * must succeed. A node that receives it must report the lack of space, stay up, and succeed once space is freed.
  */
 export async function runLowSpace(report: (line: string) => void): Promise<void> {
-  const cluster = new VolumeCluster(await TestCluster.create({ nodes: 0 }), {
-    stateBytes,
-    // Only the state's size matters here, and large records are copied faster.
-    secretBytes: 16 * 1024,
-    volumeBytes: 6 * stateBytes,
-    volumeKind: 'tmpfs',
-    config: smallClusterConfig,
-  });
+  const volume = { bytes: 6 * stateBytes, kind: 'tmpfs' } as const;
+  await using cluster = await TestCluster.create({ nodes: 0, hasKv: true, volume, settings: smallClusterSettings });
   let load: WriteWorkload | undefined;
   try {
-    const first = await cluster.start();
+    // Only the state's size matters here, and large records are copied faster.
+    const seeded = await seedCluster(cluster, { stateBytes, secretBytes: 16 * 1024 });
     const [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
-    for (const node of [second, third]) await cluster.invite(node);
-    for (const node of [second, third]) await cluster.promote(node);
-    load = new WriteWorkload([first, second]);
-    await runSteps({ cluster, load, steps: new StepRecorder(cluster, load, report), report }, third);
+    for (const node of [second, third]) await invite(seeded, node);
+    for (const node of [second, third]) await promote(seeded, node);
+    load = new WriteWorkload([cluster.first, second]);
+    await runSteps({ ...seeded, load, steps: new StepRecorder(seeded, load, report), report }, third);
     report(`${load.acknowledged.length} writes acknowledged, 0 lost`);
   } catch (error) {
-    console.error(cluster.formatLogs());
+    printLogTails(cluster);
     throw error;
   } finally {
-    await Promise.all([load?.stop(), cluster.close()]);
+    await load?.stop();
   }
 }
 
-async function runSteps(run: Run, follower: VolumeNode): Promise<void> {
+async function runSteps(run: Run, follower: TestNode): Promise<void> {
   const { cluster, load, steps } = run;
-  const leader = await cluster.findLeader();
+  const leader = await cluster.waitForLeader();
   const file = join(cluster.directory, 'backup.snapshot');
-  await Promise.all(cluster.nodes.map((node) => fillVolume(cluster, node)));
+  await Promise.all(cluster.nodes.map((node) => fillVolume(node)));
   await steps.run('adding a node while every volume is almost full', () => addNode(run));
   const backupBegunMs = performance.now();
-  await steps.run('taking a backup, which needs no space', () => cluster.runCli(leader, 'snapshot', 'save', file));
+  await steps.run('taking a backup, which needs no space', () => runCli(run, leader, 'snapshot', 'save', file));
   await steps.run('restoring', async () => {
-    await assert.rejects(cluster.runCli(leader, 'snapshot', 'restore', file), spaceError);
+    await assert.rejects(runCli(run, leader, 'snapshot', 'restore', file), spaceError);
   });
   await steps.run('catching up from a snapshot', () => catchUp(run, follower));
   await steps.run('repairing a corrupt node', async () => {
     await follower.process.stop();
     follower.disk.fill(lowFreeBytes);
-    await requireSpaceErrorThenRecovery(run, follower, () => cluster.startCorrupted(follower));
+    await requireSpaceErrorThenRecovery(run, follower, () => startCorrupted(run, follower));
   });
   await load.verify([...load.acknowledged], 'present', cluster.nodes);
   for (const node of cluster.nodes) node.disk.free();
@@ -73,41 +81,41 @@ async function runSteps(run: Run, follower: VolumeNode): Promise<void> {
     (write) => write.acknowledgedMs < backupBegunMs || write.sentMs > restoredMs,
   );
   await load.verify(retained, 'present', cluster.nodes);
-  await Promise.all(cluster.nodes.map((node) => node.process.stop()));
-  for (const node of cluster.nodes) await cluster.requireSeededRecords(node);
+  await cluster.stop();
+  for (const node of cluster.nodes) await requireSeededRecords(run, node);
 }
 
 async function addNode(run: Run): Promise<void> {
   const node = await run.cluster.createNode('node-4');
   node.disk.fill(lowFreeBytes);
-  await requireSpaceErrorThenRecovery(run, node, () => run.cluster.invite(node));
-  await run.cluster.promote(node);
+  await requireSpaceErrorThenRecovery(run, node, () => invite(run, node));
+  await promote(run, node);
 }
 
 /** Stops a follower, and makes the leader discard the entries that it misses. */
-async function catchUp(run: Run, node: VolumeNode): Promise<void> {
+async function catchUp(run: Run, node: TestNode): Promise<void> {
   const { cluster } = run;
-  const leader = await cluster.findLeader();
+  const leader = await cluster.waitForLeader();
   await node.process.stop();
-  const stoppedIndex = await cluster.readMetric(leader, 'lockstep_raft_last_index');
-  await cluster.waitFor('the leader to compact its log', async () => {
+  const stoppedIndex = await readMetric(leader, 'lockstep_raft_last_index');
+  await leader.until('the leader to compact its log', async () => {
     const compacted = await leader.data('POST', 'sys/storage/raft/compact', {});
     return Number(compacted['compacted_index']) > stoppedIndex;
   });
   node.disk.fill(lowFreeBytes);
   await requireSpaceErrorThenRecovery(run, node, async () => await node.open());
-  assert((await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
+  assert((await readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
 }
 
 /**
  * A running follower without space prevents a restore. A stopped one does not, and reports the lack of space when it returns.
  * Returns the time at which the restore ended.
  */
-async function restore(run: Run, node: VolumeNode, file: string): Promise<number> {
+async function restore(run: Run, node: TestNode, file: string): Promise<number> {
   const { cluster, load } = run;
-  const leader = await cluster.findLeader();
-  const runRestore = (): Promise<void> => cluster.runCli(leader, 'snapshot', 'restore', file);
-  await fillVolume(cluster, node);
+  const leader = await cluster.waitForLeader();
+  const runRestore = (): Promise<void> => runCli(run, leader, 'snapshot', 'restore', file);
+  await fillVolume(node);
   await assert.rejects(runRestore(), new RegExp(`${node.name}.*${spaceError.source}`));
   await load.verify([...load.acknowledged], 'present', [leader]);
   await node.process.stop();
@@ -118,29 +126,23 @@ async function restore(run: Run, node: VolumeNode, file: string): Promise<number
 }
 
 /** Fills a running node's volume, and waits until the node has measured it. */
-async function fillVolume(cluster: VolumeCluster, node: VolumeNode): Promise<void> {
-  await cluster.waitFor(`${node.name} to measure its free space`, async () => {
+async function fillVolume(node: TestNode): Promise<void> {
+  await node.until('a measurement of its free space', async () => {
     // LevelDB may still be compacting, so adjust the filler each time.
     if (Math.abs(node.disk.freeBytes() - lowFreeBytes) > MiB) node.disk.fill(lowFreeBytes);
-    return Math.abs((await cluster.readMetric(node, 'lockstep_disk_free_bytes')) - lowFreeBytes) < 2 * MiB;
+    return Math.abs((await readMetric(node, 'lockstep_disk_free_bytes')) - lowFreeBytes) < 2 * MiB;
   });
 }
 
 /** Checks that the node logs the lack of space after `start`, that writes continue, and that it serves once space is freed. */
-async function requireSpaceErrorThenRecovery(
-  { cluster, load, report }: Run,
-  node: VolumeNode,
-  start: () => Promise<void>,
-): Promise<void> {
+async function requireSpaceErrorThenRecovery(run: Run, node: TestNode, start: () => Promise<void>): Promise<void> {
+  const { load, report } = run;
   const from = node.logged.length;
   await start();
-  const [error] = await cluster.waitFor(
-    `${node.name} to report the lack of space`,
-    () => spaceError.exec(node.logged.slice(from)) ?? undefined,
-  );
+  const [error] = await node.until('a report of the lack of space', () => spaceError.exec(node.logged.slice(from)));
   report(`  ${node.name}: ${error}`);
   await load.progress();
-  assert.equal((await cluster.call(node, 'GET', 'sys/seal-status')).status, 200);
+  assert.equal((await node.call('GET', 'sys/seal-status')).status, 200);
   node.disk.free();
-  await cluster.waitUntilServing(node);
+  await waitUntilCaughtUp(run, node);
 }

@@ -1,10 +1,10 @@
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { revocationMethods, grantRevocableAccess, setUpRevocationFixtures } from '../grants/grant.ts';
 import type { AccessProbe } from '../grants/access-probe.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { pickRandom } from '../../support/wait.ts';
 import { openProbeClients } from './probe-clients.ts';
 import { type RevocationTestFault, revocationTestFaults } from './trial-fault.ts';
 import { runRevocationTest, type RevocationTestClusterAndClients, type RevocationTestPlan } from './trial.ts';
@@ -43,23 +43,17 @@ export async function runRevocationTests(
   options: RevocationTestRunOptions,
   report: (line: string) => void,
 ): Promise<RevocationTestRunResult> {
-  const folder = createTemporaryFolder('lockstep-revocation-');
   const random = createSeededRandom(options.seed);
   const sabotage = ['--import', new URL('./sabotage.mjs', import.meta.url).href];
   const nodeArguments = options.sabotage === true ? sabotage : [];
-  const proxied = await startProxiedCluster({
-    directory: folder.path,
+  await using cluster = await TestCluster.start({
     nodes: 3,
-    random,
-    report,
+    hasTls: true,
+    hasKv: true,
     nodeArguments,
+    proxies: { random },
   });
-  try {
-    return await runTrials(proxied, { options, random, report });
-  } finally {
-    await proxied.stop();
-    folder.remove();
-  }
+  return await runTrials(cluster, { options, random, report });
 }
 
 interface Run {
@@ -68,20 +62,18 @@ interface Run {
   readonly report: (line: string) => void;
 }
 
-async function runTrials(proxied: ProxiedCluster, { options, random, report }: Run): Promise<RevocationTestRunResult> {
-  const probeClients = openProbeClients(proxied.cluster);
-  const clients = new Map(
-    proxied.cluster.nodes.map((node) => [node.name, openNodeClient(proxied.cluster, node, 'grpc')]),
-  );
+async function runTrials(cluster: TestCluster, { options, random, report }: Run): Promise<RevocationTestRunResult> {
+  const probeClients = openProbeClients(cluster);
+  const clients = new Map(cluster.nodes.map((node) => [node.name, openNodeClient(cluster, node, 'grpc')]));
   const tallies = new Map<RevocationTestFault, RevocationTestCounts>(
     revocationTestFaults.map((one) => [one, emptyTally()]),
   );
   const violations: string[] = [];
   const failed = new Set<number>();
   try {
-    const parts: RevocationTestClusterAndClients = { proxied, probeClients, clients, decoy: await prepare(proxied) };
+    const parts: RevocationTestClusterAndClients = { cluster, probeClients, clients, decoy: await prepare(cluster) };
     for (let trial = 0; trial < options.trials; trial++) {
-      const plan = planTrial(proxied, { trial, leader: await proxied.cluster.waitForLeader(), random });
+      const plan = planTrial(cluster, { trial, leader: await cluster.waitForLeader(), random });
       const tally = tallies.get(plan.fault) ?? emptyTally();
       tally.trials++;
       for (const { result: response, where } of await runRevocationTest(parts, plan)) {
@@ -104,8 +96,8 @@ async function runTrials(proxied: ProxiedCluster, { options, random, report }: R
 const reportEvery = 50;
 
 /** Sets up the cluster and returns a read request whose token is never revoked. */
-async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
-  const client = openNodeClient(proxied.cluster, await proxied.cluster.waitForLeader(), 'grpc');
+async function prepare(cluster: TestCluster): Promise<AccessProbe> {
+  const client = openNodeClient(cluster, await cluster.waitForLeader(), 'grpc');
   try {
     await setUpRevocationFixtures(client);
     return (await grantRevocableAccess(client, 'token revoked', 'decoy')).probe;
@@ -118,20 +110,20 @@ async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
  * Plans one revocation test. Cycles through the revocation methods and faults, and picks nodes and timing at random.
  */
 function planTrial(
-  proxied: ProxiedCluster,
+  cluster: TestCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: TestNode; readonly random: () => number },
 ): RevocationTestPlan {
-  const followers = proxied.cluster.nodes.filter((node) => node !== leader);
+  const followers = cluster.nodes.filter((node) => node !== leader);
   const fault = selectFault(trial);
-  const follower = pick(followers, random);
+  const follower = pickRandom(followers, random);
   const faultedNode = fault.endsWith('leader') ? leader : follower;
-  const others = proxied.cluster.nodes.filter((node) => node !== faultedNode);
+  const others = cluster.nodes.filter((node) => node !== faultedNode);
   return {
     name: `trial-${trial}`,
     change: revocationMethods[trial % revocationMethods.length] ?? 'token revoked',
     fault,
     faultedNode,
-    revokingNode: pick(others, random),
+    revokingNode: pickRandom(others, random),
     releaseAfterMs: random() * releaseMsMax,
   };
 }
@@ -141,12 +133,6 @@ function selectFault(trial: number): RevocationTestFault {
   if (trial % leaderEvery === leaderEvery - 1) return round % 2 === 0 ? 'paused leader' : 'lagging leader';
   const simple = ['paused', 'lagging', 'none'] as const;
   return simple[trial % simple.length] ?? 'none';
-}
-
-function pick<T>(from: readonly T[], random: () => number): T {
-  const picked = from[Math.floor(random() * from.length)];
-  if (picked === undefined) throw new Error('nothing to pick from');
-  return picked;
 }
 
 function emptyTally(): RevocationTestCounts {

@@ -1,5 +1,6 @@
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { isProcessStopped, countUnreadSocketBytes } from '../chaos/process-state.ts';
 
 /** Faults applied to one node while access is revoked through another. */
@@ -13,10 +14,8 @@ export interface FaultedNode {
   readonly release: () => void;
 }
 
-const timeoutMs = 5_000;
-
 export async function injectRevocationTestFault(
-  proxied: ProxiedCluster,
+  cluster: TestCluster,
   kind: RevocationTestFault,
   node: TestNode,
 ): Promise<FaultedNode | undefined> {
@@ -28,8 +27,8 @@ export async function injectRevocationTestFault(
       return await pauseNode(node);
     case 'lagging':
     case 'lagging leader':
-      proxied.network.setNodeLinks(node.name, 'to', { kind: 'cut' });
-      return { node, waitForQueuedRequests: () => Promise.resolve(), release: () => proxied.network.heal() };
+      cluster.network.setNodeLinks(node.name, 'to', { kind: 'cut' });
+      return { node, waitForQueuedRequests: () => Promise.resolve(), release: () => cluster.network.heal() };
     default:
       return kind satisfies never;
   }
@@ -39,23 +38,15 @@ async function pauseNode(node: TestNode): Promise<FaultedNode> {
   const { pid } = node.process;
   if (pid === undefined) throw new Error(`${node.name} is not running`);
   node.process.pause();
-  await waitFor(`${node.name} to stop`, () => isProcessStopped(pid));
+  await waitUntil(() => isProcessStopped(pid), `${node.name} to stop`);
   const ports = [node.http, node.grpc].map((address) => Number(address.slice(address.lastIndexOf(':') + 1)));
   const before = ports.map(countUnreadSocketBytes);
   return {
     node,
-    waitForQueuedRequests: () =>
-      waitFor(`the requests to reach ${node.name}`, () =>
-        ports.every((port, at) => countUnreadSocketBytes(port) > (before[at] ?? 0)),
-      ),
+    waitForQueuedRequests: async () => {
+      const isQueued = (port: number, at: number): boolean => countUnreadSocketBytes(port) > (before[at] ?? 0);
+      await waitUntil(() => ports.every(isQueued), `the requests to reach ${node.name}`);
+    },
     release: () => node.process.resume(),
   };
-}
-
-async function waitFor(what: string, condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
 }

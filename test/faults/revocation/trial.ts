@@ -1,6 +1,7 @@
 import type { Client } from '@lockstep/client/client';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { pause, waitUntil } from '../../support/wait.ts';
 import { grantRevocableAccess } from '../grants/grant.ts';
 import type { AccessProbeResult, AccessProbe } from '../grants/access-probe.ts';
 import type { ProbeClient } from './probe-clients.ts';
@@ -18,7 +19,7 @@ export interface RevocationTestPlan {
 }
 
 export interface RevocationTestClusterAndClients {
-  readonly proxied: ProxiedCluster;
+  readonly cluster: TestCluster;
   readonly probeClients: readonly ProbeClient[];
   /** Root client for each node, by node name. */
   readonly clients: ReadonlyMap<string, Client>;
@@ -50,7 +51,7 @@ export async function runRevocationTest(
   if (client === undefined) throw new Error(`no client for ${plan.revokingNode.name}`);
   const grant = await grantRevocableAccess(client, plan.change, plan.name);
   for (const probeClient of context.probeClients) await waitUntilServed(probeClient, grant.probe);
-  const faulted = await injectRevocationTestFault(context.proxied, plan.fault, plan.faultedNode);
+  const faulted = await injectRevocationTestFault(context.cluster, plan.fault, plan.faultedNode);
   const others = context.probeClients.filter(({ node }) => node !== faulted?.node);
   const faultedClients = context.probeClients.filter(({ node }) => node === faulted?.node);
   try {
@@ -99,25 +100,15 @@ async function recordProbe(probeClient: ProbeClient, probe: AccessProbe, when: s
  * cluster has already acknowledged the grant.
  */
 async function waitUntilServed(probeClient: ProbeClient, probe: AccessProbe): Promise<void> {
-  const deadline = performance.now() + serveWithinMs;
-  for (;;) {
+  const subject = `${probe.path} on ${probeClient.node.name} (${probeClient.transport})`;
+  await waitUntil(async () => {
     const response = await probeClient.send(probe);
-    if (response === 'served') return;
-    if (response === 'denied' || performance.now() > deadline)
-      throw new Error(
-        `${probe.path} was acknowledged, and is ${response} by ${probeClient.node.name} (${probeClient.transport})`,
-      );
-    await pause(20);
-  }
+    if (response === 'denied') throw new Error(`${subject} was acknowledged, and is denied`);
+    return response === 'served';
+  }, subject);
 }
-
-const serveWithinMs = 30_000;
 
 async function releaseAfter(faulted: FaultedNode, ms: number): Promise<void> {
   await pause(ms);
   faulted.release();
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isObject } from '@lockstep/contract/fields';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 
@@ -32,6 +33,7 @@ export class WriteWorkload {
   readonly #folder: string;
   readonly #pauseMs: number;
   readonly #writers: readonly Promise<void>[];
+  readonly #agent = new HttpClient();
   #sent = 0;
   #isRunning = true;
 
@@ -73,6 +75,7 @@ export class WriteWorkload {
   async stop(): Promise<void> {
     this.#isRunning = false;
     await Promise.all(this.#writers);
+    this.#agent.destroy();
   }
 
   async #list(node: WriteTarget): Promise<ReadonlySet<string>> {
@@ -95,6 +98,7 @@ export class WriteWorkload {
         .call('POST', `secret/data/${this.#folder}/${key}`, {
           body: { data: { value: key } },
           withinMs: writeTimeoutMs,
+          agent: this.#agent,
         })
         .catch(() => ({ status: 0 }));
       if (status === 200) this.acknowledged.push({ key, node, sentMs, acknowledgedMs: performance.now() });

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { registerExitCleanup } from '../exit-cleanup.ts';
 import { waitUntil } from '../wait.ts';
+import type { PeerNetwork } from './peer-network.ts';
 import { nextBasePort, type NodePorts, reservePorts } from './ports.ts';
+import { openPeerProxies } from './proxies.ts';
 import { type JsonFields, TestNode, type TestNodeFiles, type TestNodeOptions } from './test-node.ts';
 
 export interface TestClusterOptions extends TestNodeOptions {
@@ -14,6 +17,8 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly regions?: readonly string[];
   /** The number of request workers in each node. Defaults to the test run's `--workers`. */
   readonly workers?: number;
+  /** Routes the peer traffic of the initial members through `network`. `random` decides delays and losses. */
+  readonly proxies?: { readonly random: () => number };
   /** Whether the listeners of the initial members use TLS. Other nodes always do. */
   readonly hasTls?: boolean;
   /** Whether to mount KV version 2 at `secret/`. */
@@ -27,6 +32,8 @@ export interface TestClusterOptions extends TestNodeOptions {
   /** A directory that the caller owns, and that may hold an earlier cluster. By default, the cluster creates one, and `close` deletes it. */
   readonly directory?: string;
 }
+
+type NewNodeOptions = TestNodeOptions & { readonly ports?: NodePorts };
 
 /** A paused node accepts a connection and never responds, so the search for a leader gives up on it sooner. */
 const leaderProbeTimeoutMs = 10_000;
@@ -59,6 +66,9 @@ export class TestCluster implements AsyncDisposable {
   initResponse: JsonFields = {};
   readonly #options: TestClusterOptions;
   readonly #logDirectory: string;
+  readonly #unregisterCleanup: (() => void) | undefined;
+  #network: PeerNetwork | undefined;
+  #isKept = false;
 
   private constructor(files: ClusterFiles, options: TestClusterOptions) {
     this.directory = files.directory;
@@ -71,6 +81,8 @@ export class TestCluster implements AsyncDisposable {
     const logs = process.env['LOCKSTEP_TEST_LOGS'] ?? files.directory;
     mkdirSync(logs, { recursive: true });
     this.#logDirectory = mkdtempSync(join(logs, 'logs-'));
+    // A paused process or a mount would outlive an interrupted test.
+    if (options.isInProcess !== true) this.#unregisterCleanup = registerExitCleanup(() => this.#destroy());
     for (const node of files.nodes) this.#add({ ...node, caFile: files.caFile });
   }
 
@@ -79,7 +91,9 @@ export class TestCluster implements AsyncDisposable {
     const { regions, nodes = regions?.length ?? 1, hasTls = false } = options;
     const { directory = realpathSync(mkdtempSync(join(tmpdir(), 'lockstep-cluster-'))) } = options;
     const config = { directory, nodes, basePort: nextBasePort(nodes), plainHttp: !hasTls };
-    return new TestCluster(await openClusterFiles({ ...config, ...(regions && { regions }) }), options);
+    const cluster = new TestCluster(await openClusterFiles({ ...config, ...(regions && { regions }) }), options);
+    if (options.proxies !== undefined) cluster.#network = await openPeerProxies(cluster.nodes, options.proxies.random);
+    return cluster;
   }
 
   /** Creates and starts a cluster. If the start fails, no node keeps running. */
@@ -94,6 +108,12 @@ export class TestCluster implements AsyncDisposable {
 
   get first(): TestNode {
     return this.getNode(0);
+  }
+
+  /** The proxies between the nodes. */
+  get network(): PeerNetwork {
+    assert(this.#network !== undefined, 'the cluster has no proxies');
+    return this.#network;
   }
 
   /** Returns the node with this position or name. */
@@ -131,7 +151,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Adds a node that is not a member yet, without starting it. It creates its own identity, as in production. */
-  async createNode(name: string, options: TestNodeOptions & { readonly ports?: NodePorts } = {}): Promise<TestNode> {
+  async createNode(name: string, options: NewNodeOptions = {}): Promise<TestNode> {
     const ports = options.ports ?? (await reservePorts());
     const folder = join(this.directory, name);
     const at = (listener: keyof NodePorts): string => `127.0.0.1:${ports[listener]}`;
@@ -158,7 +178,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Makes a new node the first member of a cluster of no nodes, and starts the cluster. */
-  async bootstrap(name: string, options?: TestNodeOptions): Promise<TestNode> {
+  async bootstrap(name: string, options?: NewNodeOptions): Promise<TestNode> {
     const node = await this.createNode(name, options);
     const { bootstrapCluster } = await import('@lockstep/server/node/bootstrap/bootstrap-cluster');
     await bootstrapCluster(node.configFile, { nowMs: Date.now(), isDryRun: false });
@@ -199,15 +219,33 @@ export class TestCluster implements AsyncDisposable {
     await Promise.all(this.nodes.map((node) => node.stop()));
   }
 
+  /** Makes `close` keep the cluster's directory, with a copy of the logs, and prints its path. */
+  keep(): void {
+    this.#isKept = true;
+    console.log(`the cluster's files are in ${this.directory}`);
+  }
+
   /** Ends all nodes, including paused ones, and deletes the cluster's own directory. */
   async close(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.process.kill()));
     await this.stop();
-    if (this.#options.directory === undefined) rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+    await this.#network?.close();
+    this.#unregisterCleanup?.();
+    this.#destroy();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #destroy(): void {
+    for (const node of this.nodes) {
+      void node.process.kill();
+      node.unmount();
+    }
+    if (this.#isKept) cpSync(this.#logDirectory, join(this.directory, 'logs'), { recursive: true });
+    else if (this.#options.directory === undefined)
+      rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
   #add(files: Omit<TestNodeFiles, 'logFile'>, options?: TestNodeOptions): TestNode {

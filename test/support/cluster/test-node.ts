@@ -10,6 +10,7 @@ import type { RunningNode } from '@lockstep/server/node/open-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
 import { takeLock } from './machine-lock.ts';
+import { mountSizeLimitedDisk, type SizeLimitedDisk, type Volume } from './small-disk.ts';
 
 export interface JsonFields {
   readonly [name: string]: unknown;
@@ -34,6 +35,8 @@ export interface TestNodeOptions extends NodeStartOptions {
   readonly isInProcess?: boolean;
   /** Transforms the parsed configuration of an in-process node. */
   readonly change?: (config: NodeConfig) => NodeConfig;
+  /** Puts the data directory on a file system of its own. The process must be permitted to mount one. */
+  readonly volume?: Volume;
 }
 
 export type TestNodeFiles = Omit<DevNodeFiles, 'auditFile'> & { readonly caFile: string };
@@ -66,6 +69,8 @@ export class TestNode implements DevNodeFiles {
   readonly process: NodeProcess;
   /** The exit code or signal of each exit that the test did not cause. */
   readonly exits: (number | string | null)[] = [];
+  /** The URLs of modules that the node's process imports first, at every start. */
+  readonly preloads: string[] = [];
   /** The free disk space that an in-process node sees. */
   freeBytes: number = 2 ** 40;
   /** How far an in-process node's wall clock is wrong. Unlike `advance`, nothing explains this step to the node. */
@@ -73,6 +78,7 @@ export class TestNode implements DevNodeFiles {
   readonly #cluster: NodeOwner;
   readonly #options: TestNodeOptions;
   #advancedMs = 0;
+  #disk: SizeLimitedDisk | undefined;
   #config: NodeConfig | undefined;
   #inProcess: RunningNode | undefined;
 
@@ -84,6 +90,7 @@ export class TestNode implements DevNodeFiles {
     this.folder = dirname(files.configFile);
     this.process = new NodeProcess(files);
     this.process.onUnexpectedExit((code, signal) => this.exits.push(code ?? signal));
+    if (options.volume !== undefined) assert(this.mount(options.volume), `cannot mount a volume for ${name}`);
   }
 
   get rootToken(): string {
@@ -112,6 +119,12 @@ export class TestNode implements DevNodeFiles {
     return join(this.folder, 'data');
   }
 
+  /** The node's volume. */
+  get disk(): SizeLimitedDisk {
+    assert(this.#disk !== undefined, `${this.name} has no volume`);
+    return this.#disk;
+  }
+
   get isRunning(): boolean {
     return this.#inProcess !== undefined || this.process.isRunning;
   }
@@ -135,6 +148,18 @@ export class TestNode implements DevNodeFiles {
     return this.#inProcess;
   }
 
+  /** Gives a new node a volume. Returns false if mounting is not permitted. */
+  mount(volume: Volume): boolean {
+    this.#disk = mountSizeLimitedDisk(this.dataDirectory, volume);
+    return this.#disk !== undefined;
+  }
+
+  /** Deletes the node's volume, if it has one. */
+  unmount(): void {
+    this.#disk?.unmount();
+    this.#disk = undefined;
+  }
+
   /** Replaces top-level keys of the configuration file. The node reads them at its next start. */
   configure(settings: JsonFields): void {
     const config: object = JSON.parse(readFileSync(this.configFile, 'utf8'));
@@ -153,7 +178,11 @@ export class TestNode implements DevNodeFiles {
 
   /** Starts the node's process at once, outside the CPU budget, for a test that interrupts or measures the start. */
   spawn(options: NodeStartOptions = {}): void {
-    this.process.start({ ...this.#options, ...options });
+    const { program, nodeArguments = [] } = { ...this.#options, ...options };
+    this.process.start({
+      program,
+      nodeArguments: [...this.preloads.flatMap((url) => ['--import', url]), ...nodeArguments],
+    });
   }
 
   /** Starts the node, and waits until it serves requests. */

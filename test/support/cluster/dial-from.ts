@@ -1,4 +1,9 @@
 import { Socket } from 'node:net';
+import { isMainThread } from 'node:worker_threads';
+
+// `node --import dial-from.ts?source=ADDRESS` applies this module to a process.
+const preloadedSource = new URL(import.meta.url).searchParams.get('source');
+if (preloadedSource !== null && isMainThread) dialFrom(preloadedSource);
 
 /** Binds all outbound loopback connections to the address `source`. */
 export function dialFrom(source: string): void {

@@ -1,7 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 
 /** A dedicated file system for a node's data, which can be filled without affecting the host. */
 export interface SizeLimitedDisk {
@@ -13,26 +12,19 @@ export interface SizeLimitedDisk {
   readonly unmount: () => void;
 }
 
-/** Twice a node's low-space warning threshold. */
-const defaultDiskBytes = 2 * 1024 * 1024 * 1024;
+export interface Volume {
+  readonly bytes: number;
+  /** A tmpfs uses memory. An ext4 file system is stored in a sparse file next to the folder, and needs root. */
+  readonly kind: 'tmpfs' | 'ext4';
+}
+
 const fillerName = 'filling';
 
-/**
- * Mounts an empty file system. Returns undefined if mounting is not permitted.
- *
- * @param kind - A tmpfs uses memory for the data that is written. An ext4 file system is stored in a sparse file next to
- * the folder, and only root can mount it.
- */
-export function mountSizeLimitedDisk(
-  folder: string,
-  bytes: number = defaultDiskBytes,
-  kind: 'tmpfs' | 'ext4' = 'tmpfs',
-): SizeLimitedDisk | undefined {
+/** Mounts an empty file system. Returns undefined if mounting is not permitted. */
+export function mountSizeLimitedDisk(folder: string, { bytes, kind }: Volume): SizeLimitedDisk | undefined {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const isMounted = kind === 'tmpfs' ? mountTmpfs(folder, bytes) : mountExt4(folder, bytes);
   if (!isMounted) return undefined;
-  const unmount = (): void => void spawnSync('umount', ['--lazy', folder]);
-  const unregister = registerExitCleanup(unmount);
   const fillerFile = join(folder, fillerName);
   const freeBytes = (): number => {
     const { bavail, bsize } = statfsSync(folder);
@@ -52,10 +44,7 @@ export function mountSizeLimitedDisk(
       if (filled.status !== 0) throw new Error(`fallocate: ${filled.error?.message ?? filled.stderr}`);
     },
     free,
-    unmount: () => {
-      unregister();
-      unmount();
-    },
+    unmount: () => void spawnSync('umount', ['--lazy', folder]),
   };
 }
 

@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
-import { proxyQueuedBytesMax } from './limits.ts';
+
+/** Maximum bytes buffered per direction of a proxied connection, about one TCP window. */
+const proxyQueuedBytesMax = 1024 * 1024;
 
 /** Simulated condition of a one-way link. Over TCP, packet loss appears as a stall or eventually a reset. */
 export type LinkCondition =

@@ -1,6 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { OneWayProxyPipe, type ProxyTrafficCounts, type LinkCondition } from './half-pipe.ts';
-import { proxyConnectTimeoutMs } from './limits.ts';
+
+const proxyConnectTimeoutMs = 2_000;
 
 /** A node's network addresses. Proxies identify the node by its unique source address. */
 export interface PeerEndpoint {
