@@ -8,7 +8,6 @@ import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { pause } from '@lockstep/test/support/wait';
 import type { Benchmark } from '../benches.ts';
 import { FleetProcesses } from './fleet-processes.ts';
@@ -47,9 +46,7 @@ export const fleetBenchmark: Benchmark = {
 
 async function benchFleet(options: FleetOptions, report: (line: string) => void): Promise<object> {
   await using resources = new AsyncDisposableStack();
-  const { path } = resources.adopt(createTemporaryFolder('lockstep-bench-'), (folder) => folder.remove());
-  const config = { directory: path, nodes: 3, hasTls: true, hasKv: true };
-  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
+  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true }));
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
   const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
   const logins = await configureCluster(root, options);

@@ -7,7 +7,6 @@ import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { openNodeClient } from '@lockstep/test/support/pki-cluster';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 
 export interface LeaseBenchOptions {
@@ -24,32 +23,25 @@ const policy = 'path "ssh/creds/otp" { capabilities = ["update"] }';
  * Measures the time to revoke many leases after their token is revoked, and the latency of other requests meanwhile.
  */
 export async function benchLeases(options: LeaseBenchOptions, report: (line: string) => void): Promise<object> {
-  const folder = createTemporaryFolder('lockstep-bench-');
+  await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
+  const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, 'grpc'));
   try {
-    const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-    const cluster = await TestCluster.start(clusterOptions);
-    const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, 'grpc'));
-    try {
-      const [root] = clients;
-      if (root === undefined) throw new Error('expected at least one node');
-      const holder = await enableLeases(root);
-      report(`issuing ${options.leases} leases to one token`);
-      await issueLeases(clients, holder, options);
-      const issued = await countLeases(root);
-      report(`${issued} leases; revoking the token`);
-      const revocation = await measureRevocation(cluster, {
-        root,
-        holder,
-        issued,
-        probes: options.isIdle ? [] : clients,
-      });
-      return { bench: 'leases', ...options, machine: describeMachine(), leases_given: issued, ...revocation };
-    } finally {
-      for (const client of clients) client.close();
-      await cluster.stop();
-    }
+    const [root] = clients;
+    if (root === undefined) throw new Error('expected at least one node');
+    const holder = await enableLeases(root);
+    report(`issuing ${options.leases} leases to one token`);
+    await issueLeases(clients, holder, options);
+    const issued = await countLeases(root);
+    report(`${issued} leases; revoking the token`);
+    const revocation = await measureRevocation(cluster, {
+      root,
+      holder,
+      issued,
+      probes: options.isIdle ? [] : clients,
+    });
+    return { bench: 'leases', ...options, machine: describeMachine(), leases_given: issued, ...revocation };
   } finally {
-    folder.remove();
+    for (const client of clients) client.close();
   }
 }
 

@@ -5,7 +5,6 @@ import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { LoadClientPool } from '../vault/clients.ts';
 import type { RequestFactory } from '../vault/scenarios.ts';
 import { summarizeLoadResult } from '../vault/summary.ts';
@@ -34,8 +33,7 @@ export async function benchChurn(
   { minutes, percent }: { readonly minutes: number; readonly percent: number },
   report: (line: string) => void,
 ): Promise<object> {
-  const folder = createTemporaryFolder('lockstep-bench-');
-  const target = await startLockstep({ directory: folder.path, nodes: 3 });
+  const target = await startLockstep({ nodes: 3 });
   try {
     const requests = await setUpChurn(target);
     const peak = await measurePeakRate(target, requests);
@@ -58,7 +56,6 @@ export async function benchChurn(
     };
   } finally {
     await target.stop();
-    folder.remove();
   }
 }
 

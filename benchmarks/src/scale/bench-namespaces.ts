@@ -3,7 +3,6 @@ import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { LoadClientPool } from '../vault/clients.ts';
 import { type LoadSummary, summarizeLoadResult } from '../vault/summary.ts';
 import { restartNode } from './fill-cluster.ts';
@@ -50,8 +49,7 @@ async function measureCluster(
   { count, rounds, seconds }: NamespaceOptions,
   report: Report,
 ): Promise<NamespaceMeasurements> {
-  const folder = createTemporaryFolder('lockstep-bench-');
-  const target = await startLockstep({ directory: folder.path, nodes: 3 });
+  const target = await startLockstep({ nodes: 3 });
   try {
     const { cluster } = target;
     report(`creating ${count} namespaces`);
@@ -82,7 +80,6 @@ async function measureCluster(
     };
   } finally {
     await target.stop();
-    folder.remove();
   }
 }
 

@@ -1,6 +1,5 @@
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { type ThroughputRatioSummary, summarizeRatios, computeClusterRatioPerRound } from '../ratios.ts';
 import { type BenchmarkOutput, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
@@ -35,12 +34,10 @@ export async function runClusterComparison(
   options: ClusterComparisonOptions,
   report: Report,
 ): Promise<BenchmarkOutput> {
-  const folder = createTemporaryFolder('lockstep-bench-');
   const targets: ComparedCluster[] = [];
   try {
-    const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes };
-    targets.push(await startLockstep(first));
-    targets.push(await startOther(options, `${folder.path}/other`, report));
+    targets.push(await startLockstep({ nodes: options.nodes }));
+    targets.push(await startOther(options, report));
     const compared = await compareClusters(
       targets,
       { ...options, ...('bao' in options.other ? { getOtherScenario: getOpenBaoScenario } : {}) },
@@ -64,7 +61,6 @@ export async function runClusterComparison(
     };
   } finally {
     await Promise.all(targets.map((target) => target.stop()));
-    folder.remove();
   }
 }
 
@@ -102,12 +98,7 @@ export async function compareClusters(
   return compared;
 }
 
-async function startOther(
-  options: ClusterComparisonOptions,
-  directory: string,
-  report: Report,
-): Promise<ComparedCluster> {
-  const clusterOptions = { directory, nodes: options.nodes };
+async function startOther(options: ClusterComparisonOptions, report: Report): Promise<ComparedCluster> {
   const { other } = options;
   if ('bao' in other) {
     report(`starting ${options.nodes} nodes of OpenBao`);
@@ -115,7 +106,7 @@ async function startOther(
     return { name: 'OpenBao', addresses: bao.addresses, ca: bao.ca, token: bao.rootToken, stop: bao.close };
   }
   const name = 'program' in other ? 'other checkout' : other.nodeArguments.join(' ');
-  return { ...(await startLockstep({ ...clusterOptions, ...other })), name };
+  return { ...(await startLockstep({ nodes: options.nodes, ...other })), name };
 }
 
 export interface Comparison {

@@ -1,6 +1,5 @@
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { computeClusterRatioPerRound, compareRatioToTarget } from '../ratios.ts';
 import { type ScenarioOptions, scenarioWarmUpMs, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool } from './clients.ts';
@@ -27,10 +26,9 @@ interface Sample {
  */
 export async function benchClusterSize(options: ClusterSizeOptions, report: Report): Promise<object> {
   const { scenario, nodes, againstNodes, ...settings } = options;
-  const folder = createTemporaryFolder('lockstep-bench-');
   const clusters: Cluster[] = [];
   const start = async (count: number): Promise<Cluster> => {
-    const cluster = await startLockstep({ directory: `${folder.path}/${count}`, nodes: count });
+    const cluster = await startLockstep({ nodes: count });
     clusters.push(cluster);
     return cluster;
   };
@@ -54,7 +52,6 @@ export async function benchClusterSize(options: ClusterSizeOptions, report: Repo
     };
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
-    folder.remove();
   }
 }
 

@@ -45,13 +45,7 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
   const { nodes, profile, killLeader, diskDelayMs, ...load } = options;
   const folder = createTemporaryFolder('lockstep-bench-');
   const nodeArguments = profile ? buildProfilerArguments(folder.path) : [];
-  const clusterOptions = {
-    directory: `${folder.path}/lockstep`,
-    nodes,
-    nodeArguments,
-    diskDelayMs,
-  };
-  const target = await startLockstep(clusterOptions);
+  const target = await startLockstep({ nodes, nodeArguments, diskDelayMs });
   try {
     return await withBenchmarkScenarios(target, [load.scenario], async (getRequests) => {
       const clients = new LoadClientPool(target, getRequests(load.scenario), load);

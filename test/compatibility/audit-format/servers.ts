@@ -7,15 +7,12 @@ import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { startReferenceServer } from '../../support/reference-server.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { startFakeJwtIssuer } from '../differential/issuer.ts';
 import type { AuditedServerOptions } from './audited-server.ts';
 import { awsUserArn, type IdentityProviders } from './requests.ts';
 
 export async function startLockstep(cleanup: AsyncDisposableStack): Promise<AuditedServerOptions> {
-  const { path: directory } = cleanup.adopt(createTemporaryFolder('lockstep-audit-format-'), ({ remove }) => remove());
-  const cluster = await TestCluster.start({ directory, nodes: 1, hasTls: true, hasKv: true });
-  cleanup.defer(() => cluster.stop());
+  const cluster = cleanup.use(await TestCluster.start({ hasTls: true, hasKv: true }));
   const { http: address, auditFile } = await cluster.waitForLeader();
   const ca = readFileSync(cluster.caFile, 'utf8');
   return { name: 'Lockstep', address, ca, rootToken: cluster.rootToken, auditFile };

@@ -23,7 +23,6 @@ const { values: options, positionals: names } = parseArgs({
     follower: { type: 'boolean', default: false },
     update: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
-    'base-port': { type: 'string', default: '28900' },
   },
 });
 const isQuickRun = names.length === 0 && !options.all;
@@ -50,7 +49,7 @@ async function main(): Promise<number> {
 async function checkAll(chosen: readonly ClientSuite[]): Promise<readonly ClientSuiteResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-clients-'));
   const stops: (() => Promise<void>)[] = [];
-  const context = { directory, basePort: Number(options['base-port']), cleanups: stops };
+  const context = { directory, cleanups: stops };
   try {
     const server = options.openbao
       ? await startOpenBao(context)

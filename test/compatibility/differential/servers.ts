@@ -1,7 +1,6 @@
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { type FakeJwtIssuer, startFakeJwtIssuer } from './issuer.ts';
 import type { Server } from './session.ts';
 
@@ -23,10 +22,8 @@ export async function withServers<T>(
   try {
     const openBao = await startReferenceServer();
     cleanups.push(openBao.close);
-    const folder = createTemporaryFolder('lockstep-differential-');
-    cleanups.push(folder.remove);
-    const cluster = await TestCluster.start({ directory: folder.path, nodes: 1, hasKv: true, nodeArguments });
-    cleanups.push(async () => await cluster.stop());
+    const cluster = await TestCluster.start({ hasKv: true, nodeArguments });
+    cleanups.push(() => cluster.close());
     const issuer = await startFakeJwtIssuer(Date.now());
     const agent = new HttpClient();
     cleanups.push(issuer.close, () => agent.destroy());

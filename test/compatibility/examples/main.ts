@@ -1,8 +1,7 @@
 // `npm run test:system -- examples` runs the programs in examples/ against a cluster and verifies their output.
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
@@ -66,25 +65,17 @@ async function runIssuingExample(name: string, cluster: TestCluster, ca: X509Cer
 }
 
 async function main(): Promise<number> {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-examples-'));
-  const choice = { directory, nodes: 3, hasTls: true, hasKv: true };
-  const cluster = await TestCluster.start(choice);
-  try {
-    const ca = new X509Certificate(await setUpPki(cluster));
-    console.log('running examples/python and examples/go');
-    const [python, go] = await Promise.all([runPythonExample(cluster, ca), runGoExample(cluster, ca)]);
-    const verdicts = Object.entries({ python, go });
-    for (const [name, verdict] of verdicts)
-      if (verdict.kind !== 'passed') console.log(`${verdict.kind}  examples/${name}: ${verdict.reason}`);
-    const count = (kind: ExampleResult['kind']): number =>
-      verdicts.filter(([, verdict]) => verdict.kind === kind).length;
-    const skipped = count('skipped') > 0 ? `, ${count('skipped')} skipped` : '';
-    console.log(`${count('passed')} passed, ${count('failed')} failed${skipped}`);
-    return count('failed');
-  } finally {
-    await cluster.stop();
-    rmSync(directory, { recursive: true, force: true });
-  }
+  await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
+  const ca = new X509Certificate(await setUpPki(cluster));
+  console.log('running examples/python and examples/go');
+  const [python, go] = await Promise.all([runPythonExample(cluster, ca), runGoExample(cluster, ca)]);
+  const verdicts = Object.entries({ python, go });
+  for (const [name, verdict] of verdicts)
+    if (verdict.kind !== 'passed') console.log(`${verdict.kind}  examples/${name}: ${verdict.reason}`);
+  const count = (kind: ExampleResult['kind']): number => verdicts.filter(([, verdict]) => verdict.kind === kind).length;
+  const skipped = count('skipped') > 0 ? `, ${count('skipped')} skipped` : '';
+  console.log(`${count('passed')} passed, ${count('failed')} failed${skipped}`);
+  return count('failed');
 }
 
 process.exitCode = await main();

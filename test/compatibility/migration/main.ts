@@ -3,8 +3,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
@@ -25,10 +23,7 @@ async function main(): Promise<void> {
   const source = await startReferenceServer();
   resources.defer(source.close);
   await timed(`filled OpenBao with ${secrets} secrets, ${policies} policies and ${roles} roles`, fill(source));
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-moving-'));
-  resources.defer(() => rmSync(directory, { recursive: true }));
-  const cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true });
-  resources.defer(() => cluster.stop());
+  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasKv: true }));
   await timed('imported', runCli(source, cluster, 'import vault --parallel 64'));
   await timed('compared every secret, policy and role', compare(source, cluster));
   await switchUnderLoad(source, cluster);

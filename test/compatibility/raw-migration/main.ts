@@ -4,9 +4,8 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, request as sendHttpRequest } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -45,11 +44,7 @@ async function migrate(program: string): Promise<void> {
   resources.defer(source.close);
   const scenarios = await fill(new VaultApi([source.address], source.rootToken), resources);
   console.log(`== filled ${source.version}: ${scenarios.map(({ path }) => path).join(', ')}`);
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-raw-migration-'));
-  resources.defer(() => rmSync(directory, { recursive: true }));
-  const options = { directory, nodes: 3, hasKv: true };
-  const cluster = await TestCluster.start(options);
-  resources.defer(() => cluster.stop());
+  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasKv: true }));
   const api = new VaultApi(
     cluster.nodes.map(({ http }) => http),
     cluster.rootToken,
@@ -70,6 +65,8 @@ async function migrate(program: string): Promise<void> {
   await source.close();
   await api.request('DELETE', 'sys/forwarding');
   for (const { verify } of scenarios) await verify(api);
+  const { directory } = cluster;
+  for (const { name, logged } of cluster.nodes) assert(!secretPattern.test(logged), `the log of ${name}`);
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.log'));
   assert(files.some((name) => name.includes('audit')));
   for (const name of files) assert(!secretPattern.test(readFileSync(join(directory, name), 'latin1')), name);

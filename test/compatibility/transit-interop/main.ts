@@ -1,7 +1,6 @@
 // `npm run test:system -- transit-interop [BAO]` checks that Lockstep and OpenBao accept each other's transit keys,
 // ciphertexts and signatures.
 import { ok } from 'node:assert/strict';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { AdminClient } from '../../support/targets/admin-client.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';
@@ -66,10 +65,9 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
   }
 }
 
-const folder = createTemporaryFolder('lockstep-transit-');
 const stops: (() => Promise<void>)[] = [];
 try {
-  const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1 });
+  const ours = await startLockstep({ nodes: 1 });
   stops.push(ours.stop);
   const theirs = await startReferenceServer({ program: process.argv[2] ?? 'bao', raftNodes: 1, tls: true });
   stops.push(theirs.close);
@@ -77,7 +75,6 @@ try {
   await compare(await AdminClient.open(ours), await AdminClient.open(target));
 } finally {
   await Promise.all(stops.map((stop) => stop()));
-  folder.remove();
 }
 console.log(`${counts.passed} passed, ${counts.failed} failed`);
 process.exitCode = counts.failed === 0 ? 0 : 1;

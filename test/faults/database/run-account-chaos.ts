@@ -2,7 +2,6 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { killOrPauseRandomNodes } from '../chaos/kill-at-random.ts';
 import { workerThinkTimeMs } from '../chaos/limits.ts';
 import { createSeededRandom } from '../../support/random.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { DatabaseAccountWorkload } from './account-load.ts';
 import { checkAccountsMatchLeases } from './check-accounts.ts';
 import { enableDatabases, startDatabases } from './chaos-databases.ts';
@@ -31,50 +30,42 @@ export async function runDatabaseChaos(
   options: DatabaseChaosOptions,
   report: (line: string) => void,
 ): Promise<DatabaseChaosResult> {
-  const folder = createTemporaryFolder('lockstep-chaos-');
-  if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const random = createSeededRandom(options.seed);
   const databases = await startDatabases(report);
   try {
-    const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-    const cluster = await TestCluster.start(clusterOptions);
-    try {
-      const login = await enableDatabases(cluster, databases, shortTtlSeconds);
-      const load = new DatabaseAccountWorkload(cluster, {
-        login,
-        databases,
-        random,
-        thinkTimeMs: workerThinkTimeMs,
-        shortTtlSeconds,
-      });
-      const injector = new DatabaseFaultInjector(databases, { random, report });
-      const { leaders } = await killOrPauseRandomNodes(cluster, {
-        isDone: (kills) => kills === options.kills,
-        progress: () => `${load.counts.issued} accounts issued`,
-        random,
-        report,
-      }).finally(() => void injector.stop());
-      const databaseFaults = await injector.stop();
-      await load.stop();
-      report('faults finished; comparing database accounts with leases');
-      const checked = await checkAccountsMatchLeases({ cluster, databases }, load.accounts);
-      const { issued, renewed, revoked, inconclusive } = load.counts;
-      return {
-        violations: [...load.violations, ...checked.violations],
-        rows: [
-          ['kills and pauses', `${options.kills} on nodes (${leaders} on the leader); ${databaseFaults} on databases`],
-          ['databases', databases.map(({ name }) => name).join(', ')],
-          ['accounts issued', `${issued}; ${renewed} renewed, ${revoked} revoked; ${inconclusive} requests failed`],
-          ['live leases', `${checked.alive}`],
-          ['ended leases', `${checked.ended}`],
-        ],
-      };
-    } finally {
-      await cluster.stop();
-    }
+    await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
+    if (options.keep) cluster.keep();
+    const login = await enableDatabases(cluster, databases, shortTtlSeconds);
+    const load = new DatabaseAccountWorkload(cluster, {
+      login,
+      databases,
+      random,
+      thinkTimeMs: workerThinkTimeMs,
+      shortTtlSeconds,
+    });
+    const injector = new DatabaseFaultInjector(databases, { random, report });
+    const { leaders } = await killOrPauseRandomNodes(cluster, {
+      isDone: (kills) => kills === options.kills,
+      progress: () => `${load.counts.issued} accounts issued`,
+      random,
+      report,
+    }).finally(() => void injector.stop());
+    const databaseFaults = await injector.stop();
+    await load.stop();
+    report('faults finished; comparing database accounts with leases');
+    const checked = await checkAccountsMatchLeases({ cluster, databases }, load.accounts);
+    const { issued, renewed, revoked, inconclusive } = load.counts;
+    return {
+      violations: [...load.violations, ...checked.violations],
+      rows: [
+        ['kills and pauses', `${options.kills} on nodes (${leaders} on the leader); ${databaseFaults} on databases`],
+        ['databases', databases.map(({ name }) => name).join(', ')],
+        ['accounts issued', `${issued}; ${renewed} renewed, ${revoked} revoked; ${inconclusive} requests failed`],
+        ['live leases', `${checked.alive}`],
+        ['ended leases', `${checked.ended}`],
+      ],
+    };
   } finally {
     for (const database of databases) await database.stop();
-    if (options.keep) folder.keep();
-    else folder.remove();
   }
 }

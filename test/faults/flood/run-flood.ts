@@ -1,5 +1,4 @@
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FloodProcess } from './flood-process.ts';
 import { sampleNodeMetrics, watchPeakMemoryMegabytes } from './node-watch.ts';
 import { runAuthenticatedClients } from './authenticated-clients.ts';
@@ -12,23 +11,17 @@ export interface FloodOptions {
 
 /** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */
 export async function runFlood(options: FloodOptions, report: (line: string) => void): Promise<readonly string[]> {
-  const folder = createTemporaryFolder('lockstep-flood-');
-  const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-  const cluster = await TestCluster.start(clusterOptions);
+  await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   const failures: string[] = [];
-  for (const node of cluster.nodes)
-    node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
     const result = await measureFlood(cluster, options, report);
     report(`impact of the flood:\n\n${formatFloodTable(result)}`);
     failures.push(...findFloodFailures(result));
   } catch (error) {
     failures.push(error instanceof Error ? error.message : String(error));
-  } finally {
-    await cluster.stop();
-    if (failures.length === 0) folder.remove();
-    else folder.keep();
   }
+  for (const { name, exits } of cluster.nodes) failures.push(...exits.map((status) => `${name} ended (${status})`));
+  if (failures.length > 0) cluster.keep();
   return failures;
 }
 

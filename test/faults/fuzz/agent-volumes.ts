@@ -11,7 +11,6 @@ import type { JsonObject } from '@lockstep/client';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { pollUntil } from '../../support/wait.ts';
 import { stallCpuMsMax } from './run-expensive.ts';
 import type { FuzzOutcome } from './run-fuzz.ts';
@@ -75,29 +74,23 @@ const scenarios: { readonly [name: string]: Attributes } = {
 
 /** Delivers expensive volumes as the CSI driver does, but without mounts. Each is followed by an ordinary volume, which must become ready. */
 export async function runExpensiveVolumes(report: (line: string) => void): Promise<FuzzOutcome> {
-  const folder = createTemporaryFolder('lockstep-fuzz-');
-  const cluster = await TestCluster.start({ directory: folder.path, nodes: 1, hasKv: true });
+  await using cluster = await TestCluster.start({ hasKv: true });
   const failures: string[] = [];
-  try {
-    const node = await cluster.waitForLeader();
-    for (const [path, data] of Object.entries(setup)) await node.call('POST', path, { body: data });
-    const context = openAgentContext({ connection: { addresses: [node.http] }, now: Date.now, log: () => undefined });
-    for (const [name, attributes] of Object.entries(scenarios)) {
-      const stopProbe = startStallProbe();
-      const result = await deliver(context, folder.path, attributes).catch((error: unknown) => {
-        if (!(error instanceof StatusError)) failures.push(`agent, ${name}: ${String(error)}`);
-        return String(error);
-      });
-      const stallMs = stopProbe();
-      report(`agent, ${name}: longest stall ${stallMs} ms (${result.slice(0, 120)})`);
-      if (stallMs > stallCpuMsMax) failures.push(`agent, ${name}: ${stallMs} ms of CPU without yielding`);
-    }
-    context.client.close();
-    return { sent: Object.keys(scenarios).length, failures };
-  } finally {
-    await cluster.stop();
-    folder.remove();
+  const node = cluster.first;
+  for (const [path, data] of Object.entries(setup)) await node.call('POST', path, { body: data });
+  const context = openAgentContext({ connection: { addresses: [node.http] }, now: Date.now, log: () => undefined });
+  for (const [name, attributes] of Object.entries(scenarios)) {
+    const stopProbe = startStallProbe();
+    const result = await deliver(context, cluster.directory, attributes).catch((error: unknown) => {
+      if (!(error instanceof StatusError)) failures.push(`agent, ${name}: ${String(error)}`);
+      return String(error);
+    });
+    const stallMs = stopProbe();
+    report(`agent, ${name}: longest stall ${stallMs} ms (${result.slice(0, 120)})`);
+    if (stallMs > stallCpuMsMax) failures.push(`agent, ${name}: ${stallMs} ms of CPU without yielding`);
   }
+  context.client.close();
+  return { sent: Object.keys(scenarios).length, failures };
 }
 
 /** Returns the volume's first error, or `ready`. */

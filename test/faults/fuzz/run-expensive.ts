@@ -3,7 +3,6 @@ import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateLargeRequest, engineMountRequests } from './routes.ts';
 import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
@@ -20,33 +19,26 @@ export async function runExpensiveRequests(
   { seconds, seed }: Pick<FuzzOptions, 'seconds' | 'seed'>,
   report: (line: string) => void,
 ): Promise<FuzzOutcome> {
-  const folder = createTemporaryFolder('lockstep-fuzz-');
   const nodeArguments = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
-  const clusterOptions = { directory: folder.path, nodes: 1, hasKv: true };
-  const cluster = await TestCluster.start({ ...clusterOptions, nodeArguments });
-  try {
-    const node = await cluster.waitForLeader();
-    for (const { path, data } of engineMountRequests) await node.call('POST', path, { body: data });
-    const client = new MeasuringClient(node, cluster.rootToken);
-    const generated = async (): Promise<void> => {
-      const untilMs = performance.now() + seconds * 1000;
-      for (let turn = 1; performance.now() < untilMs; turn++) {
-        const { path, data } = generateLargeRequest(new FuzzGenerator(seed, turn));
-        await client.send('POST', path, data);
-      }
-    };
-    const all: typeof expensiveRequestScenarios = { ...expensiveRequestScenarios, 'largest field values': generated };
-    for (const [name, scenario] of Object.entries(all)) {
-      client.longest = { stallMs: 0, path: '' };
-      await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));
-      report(`${name}: longest stall ${client.longest.stallMs} ms ${client.longest.path}`);
+  await using cluster = await TestCluster.start({ hasKv: true, nodeArguments });
+  const node = cluster.first;
+  for (const { path, data } of engineMountRequests) await node.call('POST', path, { body: data });
+  const client = new MeasuringClient(node, cluster.rootToken);
+  const generated = async (): Promise<void> => {
+    const untilMs = performance.now() + seconds * 1000;
+    for (let turn = 1; performance.now() < untilMs; turn++) {
+      const { path, data } = generateLargeRequest(new FuzzGenerator(seed, turn));
+      await client.send('POST', path, data);
     }
-    const failures = [...client.failures, ...readInternalErrors(node)];
-    return { sent: client.sent, failures: node.process.isRunning ? failures : [...failures, 'the node exited'] };
-  } finally {
-    await cluster.stop();
-    folder.remove();
+  };
+  const all: typeof expensiveRequestScenarios = { ...expensiveRequestScenarios, 'largest field values': generated };
+  for (const [name, scenario] of Object.entries(all)) {
+    client.longest = { stallMs: 0, path: '' };
+    await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));
+    report(`${name}: longest stall ${client.longest.stallMs} ms ${client.longest.path}`);
   }
+  const failures = [...client.failures, ...readInternalErrors(node)];
+  return { sent: client.sent, failures: node.process.isRunning ? failures : [...failures, 'the node exited'] };
 }
 
 class MeasuringClient implements ScenarioClient {

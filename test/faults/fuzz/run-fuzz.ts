@@ -1,8 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { type FuzzExchange, formatFuzzExchange } from './exchange.ts';
 import { generateHttp2Exchange } from './http2-exchange.ts';
@@ -30,30 +29,23 @@ const faultEvents = new Set(['fatal', 'listener-fault', 'request-fault']);
 
 /** Sends malformed traffic to every port of a cluster. Reports a failure if a node exits or logs an internal error. */
 export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {
-  const folder = createTemporaryFolder('lockstep-fuzz-');
-  const clusterOptions = { directory: folder.path, nodes: options.nodes, hasTls: true, hasKv: true };
-  const cluster = await TestCluster.start(clusterOptions);
+  await using cluster = await TestCluster.start({ nodes: options.nodes, hasTls: true, hasKv: true });
   const failures: string[] = [];
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
-  try {
-    for (const { path, data } of engineMountRequests)
-      await (await cluster.waitForLeader()).call('POST', path, { body: data });
-    const recent = new Map<number, string>();
-    const sent = await sendAll(cluster, options, { failures, recent });
-    for (const node of cluster.nodes) if (node.process.isRunning) await node.waitUntilReady();
-    failures.push(...cluster.nodes.flatMap(readInternalErrors));
-    if (failures.length > 0) {
-      folder.keep();
-      const file = join(folder.path, 'last-exchanges');
-      writeFileSync(file, [...recent].map(([turn, text]) => `${turn} ${text}\n`).join(''));
-      report(`the last exchanges are in ${file}`);
-    }
-    return { sent, failures };
-  } finally {
-    await cluster.stop();
-    if (failures.length === 0) folder.remove();
+  for (const { path, data } of engineMountRequests)
+    await (await cluster.waitForLeader()).call('POST', path, { body: data });
+  const recent = new Map<number, string>();
+  const sent = await sendAll(cluster, options, { failures, recent });
+  for (const node of cluster.nodes) if (node.process.isRunning) await node.waitUntilReady();
+  failures.push(...cluster.nodes.flatMap(readInternalErrors));
+  if (failures.length > 0) {
+    cluster.keep();
+    const file = join(cluster.directory, 'last-exchanges');
+    writeFileSync(file, [...recent].map(([turn, text]) => `${turn} ${text}\n`).join(''));
+    report(`the last exchanges are in ${file}`);
   }
+  return { sent, failures };
 }
 
 async function sendAll(
@@ -63,8 +55,7 @@ async function sendAll(
 ): Promise<number> {
   const until = performance.now() + seconds * 1000;
   let next = turns.from;
-  const [first] = cluster.nodes;
-  if (first === undefined) throw new Error('expected at least one node');
+  const { first } = cluster;
   const member = loadPeerTlsContext(first);
   const others = cluster.nodes.filter((node) => node !== first);
   const sendSome = async (): Promise<void> => {
@@ -94,7 +85,7 @@ function generateExchange(generator: FuzzGenerator, token: string): FuzzExchange
 /** Returns up to ten distinct internal errors from a node's log. */
 export function readInternalErrors(node: TestNode): readonly string[] {
   const seen = new Map<string, string>();
-  for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {
+  for (const line of node.logged.split('\n')) {
     const event = /"event":"([a-z-]+)"/.exec(line)?.[1];
     if (event === undefined || !faultEvents.has(event)) continue;
     const kind = `${event} ${/"(?:error|message|stack)":"((?:[^"\\]|\\.){0,300})/.exec(line)?.[1] ?? ''}`;

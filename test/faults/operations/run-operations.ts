@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { pollUntil } from '../../support/wait.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { type AcknowledgedWrite, type WriteTarget, WriteWorkload } from '../upgrade/write-load.ts';
 import type { Machine } from './machine.ts';
 import {
@@ -17,7 +17,6 @@ import {
   type TestInfrastructure,
 } from './site.ts';
 
-const waitMs = 120_000;
 const writePauseMs = 150;
 const login = 'printf %s "$MIA_PASSWORD" | lockstep login -method=userpass username=mia password=-';
 
@@ -146,7 +145,7 @@ async function startCluster(site: TestInfrastructure, machines: readonly Machine
   const hasLogged = (event: string) => (machine: Machine) => machine.journal.some((line) => line.includes(event));
   const isReady = (): boolean =>
     machines.some(hasLogged('"first-start-done"')) && machines.every(hasLogged('"unsealed"'));
-  assert(await pollUntil(waitMs, isReady), 'the cluster did not start');
+  await waitUntil(isReady, 'the start of the cluster');
 }
 
 /**
@@ -170,7 +169,7 @@ async function renewCertificates(run: Run): Promise<void> {
       socket.destroy();
       return subject.CN === 'renewed';
     };
-    assert(await pollUntil(waitMs, isRenewed), `port ${port} still has the old certificate`);
+    await waitUntil(isRenewed, `the new certificate on port ${port}`);
   }
   await run.load.progress();
   assert.deepEqual(run.load.failures, failures);

@@ -3,7 +3,6 @@ import { parseArgs } from 'node:util';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import type { ConnectionMode } from './connection-pool.ts';
 import { runOverload } from './run-overload.ts';
 
@@ -35,12 +34,7 @@ try {
 }
 
 async function run(modes: readonly ConnectionMode[], seconds: number): Promise<readonly string[]> {
-  await using started = new AsyncDisposableStack();
-  const folder = createTemporaryFolder('lockstep-overload-');
-  started.defer(folder.remove);
-  const options = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-  const cluster = await TestCluster.start(options);
-  started.defer(() => cluster.stop());
+  await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   await setUpPki(cluster);
   const failures: string[] = [];
   for (const mode of modes) failures.push(...(await runOverload(cluster, { mode, seconds }, console.log)));

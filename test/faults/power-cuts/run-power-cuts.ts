@@ -1,7 +1,4 @@
-import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../support/cluster/test-node.ts';
 import { checkWorkloads, formatWorkloadReportRows } from '../chaos/check-loads.ts';
 import { clusterRecoveryTimeoutMs } from '../chaos/limits.ts';
 import { setUpAccessRevocationWorkload } from '../chaos/grant-load.ts';
@@ -10,7 +7,6 @@ import { pause } from '../../support/wait.ts';
 import { createWorkloads, WorkloadRunner } from '../chaos/workers.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { compileFsyncShim } from './compile-shim.ts';
 import {
   type PowerCutDataLossModel,
@@ -41,40 +37,28 @@ const thinkTimeMs = 3;
 
 /** Repeatedly cuts power to the whole cluster under load, then verifies every acknowledged result. */
 export async function runPowerCuts(options: PowerCutOptions, report: (line: string) => void): Promise<PowerCutResult> {
-  const folder = createTemporaryFolder('lockstep-power-');
-  if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const { nodes, seed, sabotage } = options;
   const random = createSeededRandom(seed);
-  const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, hasTls: true, hasKv: true };
-  const files = await TestCluster.create(clusterOptions);
-  const supply = new PowerSupply(files.nodes.map(({ configFile }) => dirname(configFile)));
-  process.env['LD_PRELOAD'] = compileFsyncShim(folder.path);
-  const builds = {
-    'no-fsync': new URL('./no-fsync.mjs', import.meta.url),
-    'late-fsync': new URL('./late-fsync.mjs', import.meta.url),
+  const nodeArguments = sabotage === undefined ? [] : ['--import', new URL(`./${sabotage}.mjs`, import.meta.url).href];
+  await using cluster = await TestCluster.create({ nodes, hasTls: true, hasKv: true, nodeArguments });
+  if (options.keep) cluster.keep();
+  const supply = new PowerSupply(cluster.nodes.map(({ folder }) => folder));
+  process.env['LD_PRELOAD'] = compileFsyncShim(cluster.directory);
+  await cluster.start();
+  await setUpPki(cluster);
+  await setUpAccessRevocationWorkload(cluster);
+  const loads = createWorkloads(random);
+  const workers = new WorkloadRunner(cluster, loads, { random, thinkTimeMs });
+  const context = { cluster, supply, random, report };
+  const violation = await cutRepeatedly(context, options.cuts);
+  await workers.stop();
+  if (violation !== undefined) return { violations: [violation], rows: formatRows(supply) };
+  report('reading everything back from every node');
+  const checked = await checkWorkloads(cluster, loads);
+  return {
+    violations: checked.violations,
+    rows: [...formatRows(supply), ...formatWorkloadReportRows(loads, checked), ['lost', `${checked.lost} lost`]],
   };
-  const nodeArguments = sabotage === undefined ? [] : ['--import', builds[sabotage].href];
-  const cluster = await TestCluster.start({ ...clusterOptions, nodeArguments });
-  try {
-    await setUpPki(cluster);
-    await setUpAccessRevocationWorkload(cluster);
-    const loads = createWorkloads(random);
-    const workers = new WorkloadRunner(cluster, loads, { random, thinkTimeMs });
-    const context = { cluster, supply, random, report };
-    const violation = await cutRepeatedly(context, options.cuts);
-    await workers.stop();
-    if (violation !== undefined) return { violations: [violation], rows: formatRows(supply) };
-    report('reading everything back from every node');
-    const checked = await checkWorkloads(cluster, loads);
-    return {
-      violations: checked.violations,
-      rows: [...formatRows(supply), ...formatWorkloadReportRows(loads, checked), ['lost', `${checked.lost} lost`]],
-    };
-  } finally {
-    await cluster.stop();
-    if (options.keep) folder.keep();
-    else folder.remove();
-  }
 }
 
 interface CutContext {
@@ -96,7 +80,7 @@ async function cutRepeatedly(
     const names = random() < 0.5 ? 'strict' : 'journaled';
     const isTorn = random() < 0.5;
     const counts = supply.cut({ names, survivingTailFraction: () => (isTorn ? random() : 0) });
-    for (const node of cluster.nodes) await node.open();
+    await cluster.open();
     const refused = await findStartupFailure(cluster);
     if (refused !== undefined) return `after cut ${cut} (${names}): ${refused}`;
     const ms = await measureRecoveryMs(cluster);
@@ -115,15 +99,11 @@ async function findStartupFailure(cluster: TestCluster): Promise<string | undefi
     cluster.nodes.map((node) =>
       node.waitUntilReady().then(
         () => undefined,
-        () => `${node.name} did not come back: ${readLastLogLine(node)}`,
+        () => `${node.name} did not come back: ${node.logged.trimEnd().split('\n').at(-1)}`,
       ),
     ),
   );
   return refusals.find((one) => one !== undefined);
-}
-
-function readLastLogLine(node: TestNode): string {
-  return readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 }
 
 /** Simulates power cuts for all nodes, and tracks their disk contents at the last power-on. */

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
@@ -25,5 +24,5 @@ export async function diagnoseAcrossBuilds(
   assert.match(await lockstep(previous, 'auth explain'), new RegExp(`only ${previous.name} was searched`));
   for (const node of [current, previous])
     assert.match((await node.call('GET', 'sys/audit-query?limit=1')).text, /"failed_nodes":\[\]/);
-  assert.doesNotMatch(readFileSync(previous.logFile, 'utf8'), /audit-search-fault/);
+  assert.doesNotMatch(previous.logged, /audit-search-fault/);
 }

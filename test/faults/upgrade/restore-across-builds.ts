@@ -13,39 +13,29 @@ export async function restoreAcrossBuilds(options: {
   readonly report: (line: string) => void;
 }): Promise<void> {
   const { oldProgram, directory, report } = options;
-  const config = { directory, nodes: 2, hasKv: true };
-  const cluster = await TestCluster.start({ ...config, program: oldProgram });
-  try {
-    const [first, second] = cluster.nodes;
-    assert(first !== undefined && second !== undefined);
-    for (let i = 0; i < secretCount; i++) await write(cluster, `filler/${i}`, filler);
-    await write(cluster, 'a', 'saved');
-    const savedByOld = await save(cluster, first);
-    await restart(cluster, first, undefined);
-    const savedByNew = await save(cluster, first);
-    for (const leader of [second, first]) {
-      await makeLeader(cluster, leader);
-      for (const file of [savedByNew, savedByOld]) await restore(cluster, file);
-    }
-    report('a cluster of both builds restored the snapshots of both, under a leader of each');
-    const refusal = await upload(cluster, await saveAtNewestVersion(`${directory}-new`), '-force');
-    assert.match(await refusal.text(), /run an older version: node-2;/);
-    await restart(cluster, first, oldProgram);
-    await restore(cluster, savedByNew);
-    report('a reverted cluster restored a snapshot of the new build');
-  } finally {
-    await cluster.stop();
+  await using cluster = await TestCluster.start({ directory, nodes: 2, hasKv: true, program: oldProgram });
+  const [first, second] = cluster.nodes;
+  assert(first !== undefined && second !== undefined);
+  for (let i = 0; i < secretCount; i++) await write(cluster, `filler/${i}`, filler);
+  await write(cluster, 'a', 'saved');
+  const savedByOld = await save(cluster, first);
+  await restart(cluster, first, undefined);
+  const savedByNew = await save(cluster, first);
+  for (const leader of [second, first]) {
+    await makeLeader(cluster, leader);
+    for (const file of [savedByNew, savedByOld]) await restore(cluster, file);
   }
+  report('a cluster of both builds restored the snapshots of both, under a leader of each');
+  const refusal = await upload(cluster, await saveAtNewestVersion(), '-force');
+  assert.match(await refusal.text(), /run an older version: node-2;/);
+  await restart(cluster, first, oldProgram);
+  await restore(cluster, savedByNew);
+  report('a reverted cluster restored a snapshot of the new build');
 }
 
-async function saveAtNewestVersion(directory: string): Promise<ArrayBuffer> {
-  const config = { directory, nodes: 1, hasKv: true };
-  const cluster = await TestCluster.start(config);
-  try {
-    return await save(cluster, await cluster.waitForLeader());
-  } finally {
-    await cluster.stop();
-  }
+async function saveAtNewestVersion(): Promise<ArrayBuffer> {
+  await using cluster = await TestCluster.start({ hasKv: true });
+  return await save(cluster, cluster.first);
 }
 
 async function restart(cluster: TestCluster, node: TestNode, program: string | undefined): Promise<void> {

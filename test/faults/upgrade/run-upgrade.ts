@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
@@ -14,7 +12,6 @@ import { WriteWorkload } from './write-load.ts';
  * nodes to exchange their versions and state checksums, which they do once per second.
  */
 const writesForReports = 150;
-const exitWithinMs = 60_000;
 
 interface UpgradeOptions {
   /** Server entry point of the previous build. */
@@ -31,7 +28,7 @@ interface Run extends UpgradeOptions {
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
 export async function runUpgrade(options: UpgradeOptions): Promise<void> {
   const { oldProgram: program, directory, report } = options;
-  const cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, program });
+  await using cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, program });
   const load = new WriteWorkload(cluster.nodes);
   const run = { ...options, cluster, load };
   try {
@@ -49,7 +46,6 @@ export async function runUpgrade(options: UpgradeOptions): Promise<void> {
     report(`${load.acknowledged.length} writes acknowledged, 0 lost; failed, by status (0: node down): ${failures}`);
   } finally {
     await load.stop();
-    await cluster.stop();
   }
 }
 
@@ -88,9 +84,8 @@ async function replace(
  * automatically, so this searches their logs for past divergence.
  */
 function requireHealthy({ nodes }: TestCluster): void {
-  for (const { name, process, logFile } of nodes) {
-    const log = readFileSync(logFile, 'utf8');
-    assert(process.isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
+  for (const { name, isRunning, logged: log } of nodes) {
+    assert(isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
     assert.equal(/^.*(state-differs|state-corrupt).*$/m.exec(log)?.[0], undefined);
   }
 }
@@ -115,12 +110,8 @@ async function finish({ cluster, load, report }: Run): Promise<void> {
 
 async function startOutdated(run: Run, node: TestNode): Promise<void> {
   await node.process.stop();
-  const exited = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   await node.open({ program: run.oldProgram });
-  assert.equal(
-    await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]),
-    exitCodeOutdatedBuild,
-  );
+  assert.equal(await node.waitForExit(), exitCodeOutdatedBuild);
   run.report(`the old build exits with ${exitCodeOutdatedBuild} on ${node.name}`);
   await replace(run, node, { by: 'stop', build: 'new' });
 }

@@ -10,21 +10,17 @@ const value = 'x'.repeat(200_000);
 
 /** Checks that joins and repairs work between the two builds, in both directions. */
 export async function transferSnapshots(oldProgram: string, report: (line: string) => void): Promise<void> {
-  const cluster = await TestCluster.create({ nodes: 0 });
-  try {
-    const first = await cluster.bootstrap('node-1', { program: oldProgram });
-    await first.data('POST', 'sys/mounts/secret', { type: 'kv' });
-    for (let i = 0; i < secretCount; i++) await first.data('POST', `secret/${i}`, { value });
-    await joinThenRepair(await cluster.createNode('node-2'), first);
-    report('a node of the new build joined and was repaired with snapshots of the old build');
-    await first.process.stop();
-    await first.start({ program: undefined });
-    await joinThenRepair(await cluster.createNode('node-3', { program: oldProgram }), first);
-    report('a node of the old build joined and was repaired with snapshots of the new build');
-    for (const { logged } of cluster.nodes) assert.doesNotMatch(logged, /snapshot-failed|state-differs/);
-  } finally {
-    await cluster.close();
-  }
+  await using cluster = await TestCluster.create({ nodes: 0 });
+  const first = await cluster.bootstrap('node-1', { program: oldProgram });
+  await first.data('POST', 'sys/mounts/secret', { type: 'kv' });
+  for (let i = 0; i < secretCount; i++) await first.data('POST', `secret/${i}`, { value });
+  await joinThenRepair(await cluster.createNode('node-2'), first);
+  report('a node of the new build joined and was repaired with snapshots of the old build');
+  await first.process.stop();
+  await first.start({ program: undefined });
+  await joinThenRepair(await cluster.createNode('node-3', { program: oldProgram }), first);
+  report('a node of the old build joined and was repaired with snapshots of the new build');
+  for (const { logged } of cluster.nodes) assert.doesNotMatch(logged, /snapshot-failed|state-differs/);
 }
 
 async function joinThenRepair(node: TestNode, member: TestNode): Promise<void> {

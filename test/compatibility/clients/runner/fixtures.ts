@@ -11,6 +11,7 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { isObject } from '@lockstep/contract/fields';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { reservePorts } from '../../../support/cluster/ports.ts';
 import type { ServerSetupOptions, Server } from './servers.ts';
 
 type Fields = { readonly [name: string]: unknown };
@@ -115,8 +116,8 @@ async function setUpLdap({ write, cleanups: stops }: Setup): Promise<string> {
   return url;
 }
 
-async function setUpPostgresql({ write, save, cleanups: stops, basePort }: Setup): Promise<string> {
-  const database = await startDevPostgresql(basePort + 50);
+async function setUpPostgresql({ write, save, cleanups: stops }: Setup): Promise<string> {
+  const database = await startDevPostgresql((await reservePorts()).http);
   if ('missing' in database) return '';
   stops.push(database.stop);
   const url = `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres?sslmode=disable`;

@@ -12,7 +12,6 @@ export interface Server {
 
 export interface ServerSetupOptions {
   readonly directory: string;
-  readonly basePort: number;
   /** Functions that stop the services started so far. */
   readonly cleanups: (() => Promise<void>)[];
 }
@@ -21,10 +20,9 @@ export interface ServerSetupOptions {
  * Starts a Lockstep cluster and returns the connection details of a follower, or of the leader in a single-node
  * cluster.
  */
-export async function startLockstep({ directory, cleanups }: ServerSetupOptions, nodes: number): Promise<Server> {
-  const choice = { directory: join(directory, 'lockstep'), nodes, hasTls: true, hasKv: true };
-  const cluster = await TestCluster.start(choice);
-  cleanups.push(() => cluster.stop());
+export async function startLockstep({ cleanups }: ServerSetupOptions, nodes: number): Promise<Server> {
+  const cluster = await TestCluster.start({ nodes, hasTls: true, hasKv: true });
+  cleanups.push(() => cluster.close());
   const leader = await cluster.waitForLeader();
   const { http } = cluster.nodes.find((node) => node !== leader) ?? leader;
   return { address: http, caFile: cluster.caFile, token: cluster.rootToken };
