@@ -68,6 +68,11 @@ export const tidyExceptions: readonly TidyException[] = [
     because: "the count describes the thread's event loop, which all its listeners and queues share",
   },
   {
+    rule: 'module-state',
+    path: 'test/support/cluster/ports.ts',
+    because: 'a block of ports belongs to the process',
+  },
+  {
     rule: 'clock-and-chance',
     path: 'packages/client/src/grpc-channel.ts',
     because: 'grpc-js requires wall-clock deadlines',
