@@ -119,24 +119,26 @@ test.concurrent('moves https, tls and gRPC peers to a new root, and then distrus
 
 test.concurrent('gives peers time to trust a new issuer before it presents its certificate', async ({ expect }) => {
   await enableRoot('delayed');
-  await cluster.write('delayed/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
   let issueCount = 0;
-  let issuedMs = 0;
-  // Replace the root CA right after the first certificate is issued, and record the time of each issuance.
+  let rotatedMs = 0;
+  // Add and activate a new root right before the first renewal.
   const observed: Client['request'] = async (operation, path, ...rest) => {
-    const outcome = await cluster.admin.request(operation, path, ...rest);
-    if (path !== 'delayed/issue/web') return outcome;
-    if (++issueCount === 1) await cluster.write('delayed/root/replace', { default: 'next' });
-    issuedMs = Date.now();
-    return outcome;
+    if (path === 'delayed/issue/web' && ++issueCount === 2) {
+      rotatedMs = Date.now();
+      await cluster.write('delayed/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
+      await cluster.write('delayed/root/replace', { default: 'next' });
+    }
+    return await cluster.admin.request(operation, path, ...rest);
   };
   const certificate = await manageCertificate({ request: observed }, { ...request, mount: 'delayed', ttl: '4s' });
-  const expiresMs = certificate.expiresAt.getTime();
-  const delayMs = await new Promise<number>((resolve) => certificate.onChange(() => resolve(Date.now() - issuedMs)));
+  const [first, expiresMs] = [certificate.tlsOptions().cert, certificate.expiresAt.getTime()];
+  const delayMs = await new Promise<number>((resolve) =>
+    certificate.onChange(({ cert }) => cert !== first && resolve(Date.now() - rotatedMs)),
+  );
   await certificate.close();
   // The client must wait two trust bundle refresh intervals (at least 250 ms each) before it uses the new certificate,
   // unless the old one is about to expire.
-  expect(delayMs).toBeGreaterThan(Math.min(500, (expiresMs - issuedMs) / 2) - 20);
+  expect(delayMs).toBeGreaterThan(Math.min(500, (expiresMs - rotatedMs) / 2) - 20);
 });
 
 test.concurrent('reports failures, keeps the certificate, and recovers', async ({ expect }) => {
@@ -243,17 +245,43 @@ test('rejects if the first certificate is denied', async () => {
 test('an SVID serves mutual TLS, and follows the roots of its trust domain', async () => {
   await using resources = new AsyncDisposableStack();
   await cluster.write('sys/mounts/spiffe', { type: 'spiffe' });
-  await cluster.write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+  await cluster.write('spiffe/config', {
+    trust_domain: 'example.org',
+    jwt_signing_algorithm: 'ES256',
+    bundle_refresh_hint: '1s',
+  });
   await cluster.write('spiffe/role/web', { template: '/web', dns_names: 'web.internal' });
-  const manage = async (ttl: string): Promise<ManagedCertificate> =>
-    resources.adopt(await manageSvid(cluster.admin, { role: 'web', ttl }), (one) => one.close());
-  const [lasting, brief] = [await manage('5m'), await manage('2s')];
-  const peer = await getHttps(await serveHttps(resources, lasting), lasting.createAgent({ keepAlive: false }));
+  const svid = resources.adopt(await manageSvid(cluster.admin, { role: 'web', ttl: '5m' }), (one) => one.close());
+  const peer = await getHttps(await serveHttps(resources, svid), svid.createAgent({ keepAlive: false }));
   expect(new X509Certificate(Buffer.from(peer, 'base64')).subjectAltName).toContain('URI:spiffe://example.org/web');
+  const before = svid.tlsOptions();
   await cluster.write('spiffe/rotation/taint', {});
-  const isReplaced = ({ ca, cert } = brief.tlsOptions()): boolean =>
-    ca !== lasting.tlsOptions().ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
+  const isReplaced = ({ ca, cert } = svid.tlsOptions()): boolean =>
+    ca !== before.ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
   await expect.poll(() => isReplaced()).toBe(true);
+});
+
+test('replaces an SVID after a taint below a parent, whose root stays', async () => {
+  await using resources = new AsyncDisposableStack();
+  await enableRoot('parent');
+  await cluster.write('sys/mounts/below', { type: 'spiffe' });
+  await cluster.write('parent/delegations/below', { mount: 'below', common_name: 'Workloads', max_ttl: '6h' });
+  const config = { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256', key_lifetime: '3h' };
+  await cluster.write('below/config', { ...config, parent: 'parent', bundle_refresh_hint: '1s' });
+  await cluster.write('below/role/web', { template: '/web', ttl: '30m' });
+  const svid = resources.adopt(await manageSvid(cluster.admin, { mount: 'below', role: 'web' }), (one) => one.close());
+  const before = svid.tlsOptions();
+  await cluster.write('below/rotation/taint');
+  await expect.poll(() => svid.tlsOptions().cert).not.toBe(before.cert);
+  expect(svid.tlsOptions().ca).toBe(before.ca);
+});
+
+test('serves a certificate whose root is not among the trusted ones', async () => {
+  await enableRoot('own');
+  const foreign = await enableRoot('foreign');
+  const certificate = await manageCertificate(cluster.admin, { ...request, mount: 'own', trustMounts: ['foreign'] });
+  await certificate.close();
+  expect(certificate.tlsOptions().ca.trim()).toBe(foreign.trim());
 });
 
 test('replaces a certificate that is dated in the future', async () => {

@@ -1,8 +1,8 @@
 import { generateKeyPair, type KeyPairKeyObjectResult } from 'node:crypto';
 import { promisify } from 'node:util';
 import { RequestError } from '@lockstep/client/request-error';
-import { getStringListField, requireText } from '@lockstep/client/rotation/responses';
-import { computeFingerprint, isSelfSigned } from '@lockstep/client/rotation/trust-bundle';
+import { requireText } from '@lockstep/client/rotation/responses';
+import { decodePkiCertificate } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import { encode, octetString, sequence } from '@lockstep/x509/der';
 import { encodeGeneralNames, parseIpAddress } from '@lockstep/x509/general-names';
@@ -14,14 +14,14 @@ import type { CertificateRequest } from '../files/file-spec.ts';
 import type { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
-import type { IssuedCertificate } from './renewed-certificate.ts';
+import type { WorkloadCertificate } from './renewed-certificate.ts';
 
 /** Generates a key, and has a PKI role sign it. */
 export async function requestCertificate(
   client: Requester,
   request: CertificateRequest,
   { signal, keyQueue }: { readonly signal: AbortSignal; readonly keyQueue: FairQueue },
-): Promise<IssuedCertificate> {
+): Promise<WorkloadCertificate> {
   const [type = '', bits = '0'] = request.keyType.split('-');
   const generate = (): Promise<KeyPairKeyObjectResult> => generateKey(type, Number(bits));
   const pair = await (type === 'rsa' ? keyQueue.run(client, () => signal, generate) : generate());
@@ -56,13 +56,10 @@ export async function requestCertificate(
     const message = `${error.message}; key_type is ${request.keyType}, so change it in the file's settings or in the role`;
     throw new RequestError({ ...error.outcome, message });
   });
-  const intermediates = getStringListField(response, 'ca_chain').filter((pem) => !isSelfSigned(pem));
   return {
-    chain: `${[requireText(response, 'certificate'), ...intermediates].join('\n')}\n`,
+    ...decodePkiCertificate(response),
     key: Secret.fromText(`${encodePem('PRIVATE KEY', record.pkcs8)}\n`),
     serialNumber: requireText(response, 'serial_number'),
-    issuerFingerprint: computeFingerprint(requireText(response, 'issuing_ca')),
-    expiresMs: Number(response['expiration']) * 1_000,
   };
 }
 

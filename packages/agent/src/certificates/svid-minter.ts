@@ -7,7 +7,7 @@ import { svidBatchDelayMs, svidBatchSizeMax } from '../workload/limits.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
 import { RenewalSchedule } from './renewal-schedule.ts';
-import type { IssuedCertificate } from './renewed-certificate.ts';
+import type { WorkloadCertificate } from './renewed-certificate.ts';
 
 interface PendingMint {
   readonly request: JsonObject;
@@ -34,7 +34,7 @@ export class SvidMinter {
     return schedule;
   }
 
-  async mint(client: Requester, spec: SpiffeSpec, signal: AbortSignal): Promise<IssuedCertificate> {
+  async mint(client: Requester, spec: SpiffeSpec, signal: AbortSignal): Promise<WorkloadCertificate> {
     const { publicKey, privateKey } = generateKeyPairSync('ec', {
       namedCurve: 'P-256',
       publicKeyEncoding: { type: 'spki', format: 'pem' },

@@ -1,4 +1,5 @@
 // What a workload's socket serves.
+import type { SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
 import type { Secret } from '@lockstep/contract/secret';
 
 /** A workload's X.509-SVID, with the bundles that it verifies its peers with. */
@@ -17,11 +18,6 @@ export interface SpiffeIdentity {
   readonly bundles: ReadonlyMap<string, SpiffeBundle>;
 }
 
-/** A trust bundle in the SPIFFE format (SPIFFE Trust Domain and Bundle §4). */
-export interface SpiffeBundle {
-  readonly keys: readonly { readonly use?: string; readonly kid?: string; readonly x5c?: readonly string[] }[];
-}
-
 export interface IdentitySource {
   /** Returns the current identity, or undefined before the first one is issued. */
   readonly getIdentity: () => SpiffeIdentity | undefined;
@@ -31,14 +27,3 @@ export interface IdentitySource {
 
 /** Returns the name of a SPIFFE ID's trust domain. */
 export const getTrustDomain = (spiffeId: string): string => spiffeId.split('/')[2] ?? '';
-
-/** Returns a bundle's root certificates in DER. */
-export const listRoots = (bundle: SpiffeBundle | undefined): readonly Buffer[] =>
-  (bundle?.keys ?? [])
-    .filter(({ use }) => use === 'x509-svid')
-    .flatMap(({ x5c = [] }) => x5c.slice(0, 1))
-    .map((root) => Buffer.from(root, 'base64'));
-
-/** Returns a bundle's keys that verify JWT-SVIDs. Their `use` is `sig`, the only value that JWT libraries accept. */
-export const listJwtKeys = (bundle: SpiffeBundle | undefined): readonly { readonly kid?: string }[] =>
-  (bundle?.keys ?? []).filter(({ use }) => use === 'jwt-svid').map((key) => ({ ...key, use: 'sig' }));

@@ -1,10 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { computeUsableLifetimeMs } from '@lockstep/client/rotation/refresh-loop';
+import { listJwtKeys } from '@lockstep/client/rotation/trust-bundle';
 import type { Secret } from '@lockstep/contract/secret';
 import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, jwtVerify } from 'jose';
 import { StatusError, toStatus } from '../grpc-methods.ts';
-import { getTrustDomain, type IdentitySource, listJwtKeys, type SpiffeIdentity } from './identity.ts';
+import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from './identity.ts';
 import { jwtAudienceBytesMax, jwtAudienceSetsMax, jwtBytesMax, jwtRenewalWaitMs } from './limits.ts';
 
 /** The signature algorithms that JWT-SVID §2.1 allows. */

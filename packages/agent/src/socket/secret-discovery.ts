@@ -1,8 +1,9 @@
 // Envoy's secret discovery service (SDS), in the state-of-the-world variant of the xDS protocol. The names are SPIRE's.
 import { createHash } from 'node:crypto';
 import { type ServerDuplexStream, status } from '@grpc/grpc-js';
+import { listRoots, type SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
 import { type AddMethod, StatusError } from '../grpc-methods.ts';
-import { getTrustDomain, listRoots, type SpiffeBundle, type SpiffeIdentity } from './identity.ts';
+import { getTrustDomain, type SpiffeIdentity } from './identity.ts';
 import type { IdentityFeed } from './identity-feed.ts';
 import { envoySecret, spiffeValidatorConfig, streamSecrets } from './messages.ts';
 

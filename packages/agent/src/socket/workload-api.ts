@@ -1,7 +1,8 @@
 import { type MethodDefinition, type ServerWritableStream, status } from '@grpc/grpc-js';
+import { listJwtKeys, listRoots, type SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
 import { type AddMethod, StatusError, serveUnary } from '../grpc-methods.ts';
 import { encodeStruct } from './encode-struct.ts';
-import { getTrustDomain, listJwtKeys, listRoots, type SpiffeBundle, type SpiffeIdentity } from './identity.ts';
+import { getTrustDomain, type SpiffeIdentity } from './identity.ts';
 import type { IdentityFeed } from './identity-feed.ts';
 import { type JwtSvidCache, validateJwtSvid } from './jwt-svids.ts';
 import { workloadApi } from './messages.ts';

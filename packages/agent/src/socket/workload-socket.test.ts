@@ -7,10 +7,11 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, compressionAlgorithms, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
+import type { SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { SpiffeBundle, SpiffeIdentity } from './identity.ts';
+import type { SpiffeIdentity } from './identity.ts';
 import {
   callsMax,
   connectionsMax,

@@ -33,3 +33,5 @@ export const leaseCheckDelayAfterAuthErrorMs = 1_000;
  * whose own clock is behind.
  */
 export const misdatedRenewalDelayMs = 300_000;
+/** Maximum signatures that are checked to find a chain's roots. A bundle can hold hundreds of roots with one name. */
+export const candidateRootsMax = 16;

@@ -1,27 +1,29 @@
 import { Agent, type AgentOptions } from 'node:https';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContextOptions, Server } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { type ChannelCredentials, experimental, type ServerCredentials, type VerifyOptions } from '@grpc/grpc-js';
-import type { CertificateRequest, Client, JsonObject } from '../client.ts';
+import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
+import { CertificateRenewer, type Identity } from './certificate-renewer.ts';
 import { createGrpcCertificateProvider } from './grpc-provider.ts';
-import { refreshIntervalMsDefault, renewalDelayMsMin, caRefreshesPerCertLifetimeMin } from './limits.ts';
+import { caRefreshesPerCertLifetimeMin, refreshIntervalMsDefault, renewalDelayMsMin } from './limits.ts';
 import {
   type BackgroundOptions,
   invokeCallbackCatchingErrors,
   pickRenewalDelayMs,
   RefreshLoop,
   reportError,
-  computeUsableLifetimeMs,
 } from './refresh-loop.ts';
 import { getStringListField, requireText, rethrowWithMessagePrefix } from './responses.ts';
 import {
-  computeFingerprint,
-  findRoot,
+  decodePkiCertificate,
+  decodePkiTrust,
+  type IssuedCertificate,
   isSelfSigned,
-  readMountTrust,
-  readTrustBundle,
-  readNotBeforeMs,
+  parseCertificates,
+  PolledBundle,
+  splitCertificates,
+  type TrustBundle,
 } from './trust-bundle.ts';
 
 export interface ManagedCertificateOptions extends CertificateRequest, BackgroundOptions {
@@ -53,112 +55,135 @@ export async function manageCertificate(
   options: ManagedCertificateOptions,
 ): Promise<ManagedCertificate> {
   const { mount = 'pki', role, trustMounts = [mount], onError, ...fields } = options;
-  let tainted: readonly string[] = [];
-  const source: CertificateSource = {
-    description: `${mount}/issue/${role}`,
+  const path = `${mount}/issue/${role}`;
+  return await startManagedCertificate({
+    mount,
+    path,
     onError,
-    readTrustBundle: async (callOptions) => {
-      const own = await readMountTrust(client, mount, callOptions);
-      tainted = own.taintedFingerprints;
-      return await readTrustBundle(client, trustMounts, callOptions, async (_client, other) =>
-        other === mount ? own : await readMountTrust(client, other, callOptions),
+    readTrustBundle: async (signal) => {
+      const own = await readMountTrust(client, mount, signal);
+      const pems = new Set<string>();
+      for (const trusted of trustMounts)
+        for (const root of (trusted === mount ? own : await readMountTrust(client, trusted, signal)).roots)
+          pems.add(String(root));
+      if (pems.size > 0) return { ...own, roots: parseCertificates([...pems].sort()) };
+      throw new Error(
+        `no issuer in ${trustMounts.join(', ')} has a valid root certificate; import the root with the sudo capability, or name its mount in trustMounts`,
       );
     },
-    isTainted: (issuer) => tainted.includes(computeFingerprint(issuer)),
-    issue: async (callOptions) => {
-      const data = requireApplied(await client.request('write', `${mount}/issue/${role}`, fields, callOptions));
-      const intermediates = getStringListField(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
-      return {
-        cert: `${[requireText(data, 'certificate'), ...intermediates].join('\n')}\n`,
-        key: requireText(data, 'private_key'),
-        issuer: requireText(data, 'issuing_ca'),
-        ...planRenewal(data),
-      };
+    issue: async (signal) => {
+      const data = requireApplied(await client.request('write', path, fields, { signal }));
+      return { ...decodePkiCertificate(data), key: requireText(data, 'private_key') };
     },
-  };
-  return await startManagedCertificate(source);
+  });
 }
 
-/** Returns the times of the certificate in a response that has just arrived. */
-export function planRenewal(data: JsonObject): Omit<Identity, 'cert' | 'key' | 'issuer'> {
-  const receivedAtMs = Date.now();
-  const expiresMs = Number(data['expiration']) * 1_000;
-  const startMs = readNotBeforeMs(requireText(data, 'certificate'));
-  const lifetimeMs = computeUsableLifetimeMs(startMs, expiresMs, receivedAtMs);
-  return { receivedAtMs, expiresMs, lifetimeMs, renewAtMs: receivedAtMs + pickRenewalDelayMs(lifetimeMs) };
+/** Reads a mount's `trust-bundle`. From Vault, which lacks that route, it reads the roots of all issuers instead. */
+async function readMountTrust(
+  client: Pick<Client, 'request'>,
+  mount: string,
+  signal: AbortSignal,
+): Promise<TrustBundle> {
+  const outcome = await client.request('read', `${mount}/trust-bundle`, {}, { signal });
+  // The route is public, so only a server that lacks it can deny the request.
+  if (outcome.kind !== 'refused' || (outcome.code !== 'not-found' && outcome.code !== 'denied'))
+    return decodePkiTrust(requireApplied(outcome), parseCertificates);
+  const certificates: string[] = [];
+  const issuers = requireApplied(await client.request('list', `${mount}/issuers`, {}, { signal }));
+  for (const id of getStringListField(issuers, 'keys')) {
+    const issuer = await client.request('read', `${mount}/issuer/${id}/json`, {}, { signal });
+    // The issuer was deleted after it was listed.
+    if (issuer.kind === 'refused' && issuer.code === 'not-found') continue;
+    certificates.push(...getStringListField(requireApplied(issuer), 'ca_chain').filter(isSelfSigned));
+  }
+  return decodePkiTrust({ certificates }, parseCertificates);
+}
+
+type KeyedCertificate = IssuedCertificate & { readonly key: string };
+
+interface CertificateSource extends BackgroundOptions {
+  readonly mount: string;
+  /** The path that issues the certificates. */
+  readonly path: string;
+  readonly issue: (signal: AbortSignal) => Promise<KeyedCertificate>;
+  readonly readTrustBundle: (signal: AbortSignal) => Promise<TrustBundle>;
 }
 
 /** Obtains the first trust bundle and certificate from `source`. */
 export async function startManagedCertificate(source: CertificateSource): Promise<ManagedCertificate> {
-  const readBundle = (): Promise<string> =>
-    source
-      .readTrustBundle({})
-      .catch((error: unknown) => rethrowWithMessagePrefix(`read the trust bundle for ${source.description}`, error));
-  const trustBundle = await readBundle();
-  const identity = await source
-    .issue({})
-    .catch((error: unknown) => rethrowWithMessagePrefix(`issue a certificate from ${source.description}`, error));
-  // The root may have been replaced between the two requests.
-  const hasRoot = findRoot(identity.cert, trustBundle) !== undefined;
-  return new ManagedCertificate(source, identity, hasRoot ? trustBundle : await readBundle());
-}
-
-export interface CertificateSource extends BackgroundOptions {
-  readonly description: string;
-  readonly issue: (options: { readonly signal?: AbortSignal }) => Promise<Identity>;
-  readonly readTrustBundle: (options: { readonly signal?: AbortSignal }) => Promise<string>;
-  /** Reports whether the last read of the trust bundle named an identity's issuer as compromised. */
-  readonly isTainted?: (issuer: string) => boolean;
-}
-
-/** A certificate and its key. Times are in milliseconds since the Unix epoch. */
-interface Identity {
-  readonly cert: string;
-  readonly key: string;
-  readonly issuer: string;
-  readonly receivedAtMs: number;
-  readonly expiresMs: number;
-  readonly lifetimeMs: number;
-  readonly renewAtMs: number;
+  const { mount, path, onError, issue } = source;
+  const action = `read the trust bundle for ${path}`;
+  let intervalMs = refreshIntervalMsDefault;
+  const polled = new PolledBundle({
+    mount,
+    read: source.readTrustBundle,
+    getIntervalMsMax: () => Math.max(renewalDelayMsMin, intervalMs),
+    startLoop: (run) => new RefreshLoop({ action, onError, run }, Infinity),
+  });
+  const renewer = new CertificateRenewer({
+    issue,
+    polled,
+    requiresRoot: false,
+    parseCertificates: (pem) => parseCertificates(splitCertificates(pem)),
+    now: Date.now,
+    pickRenewalTimeMs: (nowMs, lifetimeMs) => {
+      intervalMs = Math.min(refreshIntervalMsDefault, lifetimeMs / caRefreshesPerCertLifetimeMin);
+      return nowMs + pickRenewalDelayMs(lifetimeMs);
+    },
+  });
+  const first = new Promise<Identity<KeyedCertificate, TrustBundle>>((resolve) => renewer.listeners.add(resolve));
+  try {
+    await polled.read().catch((error: unknown) => rethrowWithMessagePrefix(action, error));
+    await renewer
+      .renew(new AbortController().signal)
+      .catch((error: unknown) => rethrowWithMessagePrefix(`issue a certificate from ${path}`, error));
+  } catch (error) {
+    await polled.stop();
+    throw error;
+  }
+  return new ManagedCertificate(source, renewer, polled, await first);
 }
 
 /** A certificate that renews itself, and its trust bundle. Create it with {@link manageCertificate}. */
 export class ManagedCertificate {
-  readonly #source: CertificateSource;
   readonly #listeners = new Set<(options: TlsOptions) => void>();
+  readonly #polled: PolledBundle<TrustBundle>;
   readonly #renewal: RefreshLoop;
-  readonly #trustRefresh: RefreshLoop;
-  #identity: Identity;
-  #trustBundle: string;
-  /** The certificate's root, even if it has left the trust bundle. Undefined if the bundle never had it. */
-  #root: string | undefined;
-  /** Start time of the request that last changed the trust bundle, on the `performance.now` clock. */
-  #trustChangedMs = 0;
+  #identity: Identity<KeyedCertificate, TrustBundle>;
 
-  constructor(source: CertificateSource, identity: Identity, trustBundle: string) {
-    this.#source = source;
-    this.#identity = identity;
-    this.#trustBundle = trustBundle;
-    this.#root = findRoot(identity.cert, trustBundle);
-    const { description, onError } = source;
-    this.#renewal = new RefreshLoop(
-      { action: `renew the certificate from ${description}`, onError, run: (signal) => this.#renew(signal) },
-      identity.renewAtMs - Date.now(),
-    );
-    this.#trustRefresh = new RefreshLoop(
-      { action: `read the trust bundle for ${description}`, onError, run: (signal) => this.#followTrust(signal) },
-      this.#getTrustRefreshIntervalMs(),
-    );
+  constructor(
+    { path, onError }: CertificateSource,
+    renewer: CertificateRenewer<KeyedCertificate, TrustBundle>,
+    polled: PolledBundle<TrustBundle>,
+    first: Identity<KeyedCertificate, TrustBundle>,
+  ) {
+    this.#identity = first;
+    this.#polled = polled;
+    const action = `renew the certificate from ${path}`;
+    this.#renewal = new RefreshLoop({ action, onError, run: (signal) => renewer.renew(signal) }, 0);
+    polled.wake(polled.intervalMs);
+    polled.listeners.add(() => {
+      renewer.updateBundle();
+      this.#renewal.wake();
+    });
+    const report = (error: unknown): void => reportError({ onError }, `apply the certificate from ${path}`, error);
+    renewer.listeners.add((identity) => {
+      const before = this.tlsOptions();
+      this.#identity = identity;
+      if (isDeepStrictEqual(before, this.tlsOptions())) return;
+      for (const listener of this.#listeners) invokeCallbackCatchingErrors(() => listener(this.tlsOptions()), report);
+    });
   }
 
   /** The current certificate's expiry. If it is near, renewals are failing. */
   get expiresAt(): Date {
-    return new Date(this.#identity.expiresMs);
+    return new Date(this.#identity.certificate.expiresMs);
   }
 
   /** Returns the current values. Call it for each connection: `tls.connect({ host, port, ...tlsOptions() })`. */
   tlsOptions(): TlsOptions {
-    return { cert: this.#identity.cert, key: this.#identity.key, ca: this.#trustBundle };
+    const { certificate, bundle } = this.#identity;
+    return { cert: certificate.chain, key: certificate.key, ca: bundle.roots.join('') };
   }
 
   /** Calls `listener` after each change of the certificate or the trust bundle. Returns a function that removes it. */
@@ -204,72 +229,6 @@ export class ManagedCertificate {
   /** Stops renewal. The certificate is not revoked, and stays valid until it expires. */
   async close(): Promise<void> {
     this.#listeners.clear();
-    await Promise.all([this.#renewal.stop(), this.#trustRefresh.stop()]);
-  }
-
-  async #renew(signal: AbortSignal): Promise<number> {
-    // Timer delays are capped, so the timer of a long-lived certificate may fire before its renewal is due.
-    if (Date.now() < this.#identity.renewAtMs && !this.#isUnusable()) return this.#identity.renewAtMs - Date.now();
-    const next = await this.#source.issue({ signal });
-    if (next.issuer !== this.#identity.issuer || findRoot(next.cert, this.#trustBundle) !== this.#root) {
-      await this.#refreshTrust(signal);
-      if (this.#root === undefined || findRoot(next.cert, this.#trustBundle) !== this.#root)
-        await this.#waitForPeers(signal);
-    }
-    this.#identity = next;
-    this.#root = findRoot(next.cert, this.#trustBundle);
-    this.#notify();
-    return Math.max(renewalDelayMsMin, next.renewAtMs - Date.now());
-  }
-
-  /** Gives peers two refresh intervals to fetch a new root, as long as they accept the current certificate. */
-  async #waitForPeers(signal: AbortSignal): Promise<void> {
-    const waitMs = Math.min(2 * this.#getTrustRefreshIntervalMs(), (this.#identity.expiresMs - Date.now()) / 2);
-    const endMs = performance.now() + waitMs;
-    while (performance.now() < endMs && !this.#hasLostRoot())
-      await sleep(Math.min(renewalDelayMsMin, Math.max(0, endMs - performance.now())), undefined, {
-        signal,
-        ref: false,
-      });
-  }
-
-  #hasLostRoot(): boolean {
-    return this.#root !== undefined && !this.#trustBundle.includes(this.#root);
-  }
-
-  #isUnusable(): boolean {
-    // The clock was set back, so the certificate may be dated in the future.
-    if (Date.now() < this.#identity.receivedAtMs) return true;
-    return this.#hasLostRoot() || this.#source.isTainted?.(this.#identity.issuer) === true;
-  }
-
-  async #followTrust(signal: AbortSignal): Promise<number> {
-    await this.#refreshTrust(signal);
-    if (this.#isUnusable()) this.#renewal.wake();
-    return this.#getTrustRefreshIntervalMs();
-  }
-
-  async #refreshTrust(signal: AbortSignal): Promise<void> {
-    const startedMs = performance.now();
-    const bundle = await this.#source.readTrustBundle({ signal });
-    // Certificate renewal and the periodic refresh both fetch the trust bundle. An earlier request must not overwrite
-    // the result of a later one.
-    if (bundle !== this.#trustBundle && startedMs > this.#trustChangedMs) {
-      this.#trustChangedMs = startedMs;
-      this.#trustBundle = bundle;
-      this.#root = findRoot(this.#identity.cert, bundle) ?? this.#root;
-      this.#notify();
-    }
-  }
-
-  #getTrustRefreshIntervalMs(): number {
-    const intervalMs = Math.min(refreshIntervalMsDefault, this.#identity.lifetimeMs / caRefreshesPerCertLifetimeMin);
-    return Math.max(renewalDelayMsMin, intervalMs);
-  }
-
-  #notify(): void {
-    const report = (error: unknown): void =>
-      reportError(this.#source, `apply the certificate from ${this.#source.description}`, error);
-    for (const listener of this.#listeners) invokeCallbackCatchingErrors(() => listener(this.tlsOptions()), report);
+    await Promise.all([this.#renewal.stop(), this.#polled.stop()]);
   }
 }

@@ -1,14 +1,10 @@
-import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import type { Client } from '../client.ts';
-import { RequestError, requireApplied } from '../request-error.ts';
-import {
-  type CertificateSource,
-  type ManagedCertificate,
-  startManagedCertificate,
-  planRenewal,
-} from './managed-certificate.ts';
+import { requireApplied } from '../request-error.ts';
+import { type ManagedCertificate, startManagedCertificate } from './managed-certificate.ts';
 import type { BackgroundOptions } from './refresh-loop.ts';
-import { requireText } from './responses.ts';
+import { requireAppliedOutcome, requireText } from './responses.ts';
+import { decodeSpiffeTrust, parseCertificates } from './trust-bundle.ts';
 
 export interface ManagedSvidOptions extends BackgroundOptions {
   /** Path of the SPIFFE mount. Defaults to `spiffe`. */
@@ -35,30 +31,27 @@ export async function manageSvid(
 ): Promise<ManagedCertificate> {
   const { mount = 'spiffe', role, onError, ...fields } = options;
   const path = `${mount}/role/${role}/mintx509`;
-  const source: CertificateSource = {
-    description: path,
+  return await startManagedCertificate({
+    mount,
+    path,
     onError,
-    readTrustBundle: async (callOptions) => {
-      const outcome = await client.request('read', `${mount}/trust_bundle/pem`, {}, callOptions);
-      if (outcome.kind !== 'applied') throw new RequestError(outcome);
-      const pem = Buffer.from(outcome.raw ?? []).toString();
-      // With an empty `ca`, Node.js would trust the system's roots.
-      if (!pem.includes('BEGIN CERTIFICATE')) throw new Error('the response has no root certificate');
-      return pem;
+    readTrustBundle: async (signal) => {
+      const { data, raw } = requireAppliedOutcome(
+        await client.request('read', `${mount}/trust_bundle/web`, {}, { signal }),
+      );
+      // Over gRPC, a response without Vault's envelope arrives as bytes.
+      return decodeSpiffeTrust(raw === undefined ? data : JSON.parse(Buffer.from(raw).toString()), parseCertificates);
     },
-    issue: async (callOptions) => {
+    issue: async (signal) => {
       const { publicKey, privateKey } = generateKeyPairSync('ec', {
         namedCurve: 'P-256',
         publicKeyEncoding: { type: 'spki', format: 'pem' },
         privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
       });
       const request = { ...fields, public_key: publicKey };
-      const data = requireApplied(
-        await client.request('write', path, request, { ...callOptions, idempotencyKeys: 'none' }),
-      );
-      const cert = `${requireText(data, 'certificate')}\n`;
-      return { cert, key: privateKey, issuer: new X509Certificate(cert).issuer, ...planRenewal(data) };
+      const data = requireApplied(await client.request('write', path, request, { signal, idempotencyKeys: 'none' }));
+      const chain = `${requireText(data, 'certificate')}\n`;
+      return { chain, key: privateKey, expiresMs: Number(data['expiration']) * 1_000 };
     },
-  };
-  return await startManagedCertificate(source);
+  });
 }
