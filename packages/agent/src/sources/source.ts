@@ -66,22 +66,34 @@ export async function openSource(client: SourceClient, options: SourceOptions): 
   return source;
 }
 
+/** The latest fields, and the lease that keeps them valid. */
+type Value =
+  | { readonly kind: 'unleased'; readonly fields: JsonObject }
+  | { readonly kind: 'leased'; readonly fields: JsonObject; readonly lease: Lease };
+
+/** A source's background work. */
+type Activity =
+  /** The source is opening or closed, or its fields never change and have no lease. */
+  | { readonly kind: 'idle' }
+  /** The source renews or replaces its lease, or reads the secret again. */
+  | { readonly kind: 'following'; readonly loop: RefreshLoop; readonly stopWatching: () => void }
+  /** The fields must not change, so the source only renews its lease. It is `expiring` once it has reported the lease's end. */
+  | { readonly kind: 'extending' | 'expiring'; readonly loop: RefreshLoop };
+
 /** The current fields of one secret. Create it with {@link openSource}. Its timers do not keep the process alive. */
 export class Source {
   readonly #client: SourceClient;
   readonly #options: SourceOptions;
-  readonly #wake = (): void => this.#loop?.wake();
+  readonly #wake = (): void => (this.#activity.kind === 'idle' ? undefined : this.#activity.loop.wake());
+  #value: Value = { kind: 'unleased', fields: {} };
+  #activity: Activity = { kind: 'idle' };
+  /** Caches the lookup of the mount. */
   #location: SecretLocation | undefined;
-  #fields: JsonObject = {};
-  #lease: Lease | undefined;
   /** Earlier leases. They are left to expire, because a process may still use them. */
   #replaced: readonly Lease[] = [];
   /** Kept until a read succeeds, so that the server revokes a lease whose response was lost. */
   #idempotencyKey = randomUUID();
   #tokenSignal: AbortSignal | undefined;
-  #loop: RefreshLoop | undefined;
-  #stopWatching: (() => void) | undefined;
-  #hasReportedEnd = false;
 
   constructor(client: SourceClient, options: SourceOptions) {
     this.#client = client;
@@ -90,23 +102,22 @@ export class Source {
 
   /** The expiry of the lease in milliseconds since the Unix epoch, or undefined if the secret has no lease. */
   get expiresAtMs(): number | undefined {
-    return this.#lease?.expiresAtMs;
+    return this.#value.kind === 'leased' ? this.#value.lease.expiresAtMs : undefined;
   }
 
   get leaseId(): string | undefined {
-    return this.#lease?.id;
+    return this.#value.kind === 'leased' ? this.#value.lease.id : undefined;
   }
 
   revealFields(): JsonObject {
-    return this.#fields;
+    return this.#value.fields;
   }
 
   /** Returns the fields and leases for `SourceOptions.saved`, if there is a lease. Save them after each change. */
   save(): Secret | undefined {
-    const lease = this.#lease;
-    return (
-      lease && encodeSavedLeases({ path: this.#options.path, fields: this.#fields, lease, replaced: this.#replaced })
-    );
+    if (this.#value.kind === 'unleased') return undefined;
+    const { fields, lease } = this.#value;
+    return encodeSavedLeases({ path: this.#options.path, fields, lease, replaced: this.#replaced });
   }
 
   /** Revokes the leases of earlier fields. Failures go to `onError`. */
@@ -123,12 +134,13 @@ export class Source {
 
   /** Stops the background work, and revokes all leases if `revoke` is set. Failures go to `onError`. */
   async close({ revoke }: { readonly revoke: boolean }): Promise<void> {
-    await this.#loop?.stop();
-    this.#stopWatching?.();
-    this.#stopWatching = undefined;
+    const activity = this.#activity;
+    if (activity.kind !== 'idle') await activity.loop.stop();
+    if (activity.kind === 'following') activity.stopWatching();
+    this.#activity = { kind: 'idle' };
     this.#tokenSignal?.removeEventListener('abort', this.#wake);
     if (!revoke) return;
-    this.#setLease(undefined);
+    this.#setValue({ kind: 'unleased', fields: this.#value.fields });
     await this.revokeReplaced();
   }
 
@@ -136,27 +148,32 @@ export class Source {
   async start(): Promise<void> {
     const { path, saved, signal, now, onChange, onError, schedule, changes } = this.#options;
     const resumed = saved && decodeSavedLeases(saved, path);
-    if (resumed !== undefined)
-      [this.#fields, this.#lease, this.#replaced] = [resumed.fields, resumed.lease, resumed.replaced];
+    if (resumed !== undefined) {
+      this.#value = { kind: 'leased', fields: resumed.fields, lease: resumed.lease };
+      this.#replaced = resumed.replaced;
+    }
     const delayMs = await this.#refresh(signal).catch((error: unknown) => {
       const isOutage = error instanceof RequestError && isTransientFailure(error.outcome);
       if (isOutage && (this.expiresAtMs ?? 0) > now()) return 0;
       this.#tokenSignal?.removeEventListener('abort', this.#wake);
       throw error;
     });
-    if (onChange === undefined && this.#lease === undefined) return;
-    const action = this.#lease === undefined ? `read ${path}` : `renew the lease from ${path}`;
+    const isLeased = this.#value.kind === 'leased';
+    if (onChange === undefined && !isLeased) return;
+    const action = isLeased ? `renew the lease from ${path}` : `read ${path}`;
     const run = (stopped: AbortSignal): Promise<number> => this.#refreshAndNotify(stopped);
-    this.#loop = new RefreshLoop({ action, onError, schedule, run }, this.#tokenSignal?.aborted === true ? 0 : delayMs);
-    if (this.#lease === undefined) this.#stopWatching = changes?.(this.#location?.apiPath ?? path, this.#wake);
+    const loop = new RefreshLoop({ action, onError, schedule, run }, this.#tokenSignal?.aborted === true ? 0 : delayMs);
+    const stopWatching =
+      (isLeased ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ?? (() => undefined);
+    this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
   }
 
   async #refreshAndNotify(signal: AbortSignal): Promise<number> {
-    const before = this.#fields;
+    const before = this.#value.fields;
     const delayMs = await this.#refresh(signal);
     const { path, onChange, onRefresh } = this.#options;
     onRefresh?.();
-    if (onChange !== undefined && !signal.aborted && !isDeepStrictEqual(before, this.#fields))
+    if (onChange !== undefined && !signal.aborted && !isDeepStrictEqual(before, this.#value.fields))
       invokeCallbackCatchingErrors(onChange, (error) => reportError(this.#options, `apply a change of ${path}`, error));
     return delayMs;
   }
@@ -164,9 +181,10 @@ export class Source {
   /** Renews the lease or reads the secret, and returns the delay before the next time. */
   async #refresh(signal: AbortSignal | undefined): Promise<number> {
     const owner = await this.#identifyToken();
-    const lease = this.#lease;
-    if (lease === undefined) return await this.#read(owner, signal);
-    if (this.#options.onChange === undefined && this.#loop !== undefined) return await this.#extend(lease, signal);
+    if (this.#value.kind === 'unleased') return await this.#read(owner, signal);
+    const { lease } = this.#value;
+    if (this.#activity.kind === 'extending' || this.#activity.kind === 'expiring')
+      return await this.#extend(lease, signal);
     if (lease.owner === owner) {
       const grantedSeconds = await this.#renew(lease, signal).catch((error: unknown) => {
         if (error instanceof RequestError && !isTransientFailure(error.outcome)) return 0;
@@ -199,8 +217,8 @@ export class Source {
       problem = error.message;
     }
     const expiresAtMs = this.expiresAtMs ?? 0;
-    if (grantedSeconds < lease.ttlSeconds && !this.#hasReportedEnd) {
-      this.#hasReportedEnd = true;
+    if (grantedSeconds < lease.ttlSeconds && this.#activity.kind === 'extending') {
+      this.#activity = { ...this.#activity, kind: 'expiring' };
       const end = new Date(expiresAtMs).toISOString();
       reportError(this.#options, `extend the lease from ${path} beyond ${end}`, problem);
     }
@@ -215,7 +233,8 @@ export class Source {
     const outcome = await this.#client.request('write', 'sys/leases/renew', { lease_id: lease.id });
     if (outcome.kind !== 'applied') throw new RequestError(outcome);
     const grantedSeconds = outcome.lease?.durationSeconds ?? 0;
-    this.#lease = { ...lease, expiresAtMs: sentAtMs + grantedSeconds * 1_000 };
+    const renewed = { ...lease, expiresAtMs: sentAtMs + grantedSeconds * 1_000 };
+    this.#value = { kind: 'leased', fields: this.#value.fields, lease: renewed };
     return grantedSeconds;
   }
 
@@ -229,17 +248,21 @@ export class Source {
     const response = await readSecret(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
     const { fields, lease, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
-    [this.#location, this.#fields, this.#idempotencyKey] = [location, fields, randomUUID()];
-    const ttlSeconds = lease?.durationSeconds ?? 0;
-    this.#setLease(lease && { id: lease.id, ttlSeconds, expiresAtMs: sentAtMs + ttlSeconds * 1_000, owner });
-    if (lease !== undefined) return pickRenewalDelayMs(ttlSeconds * 1_000 - (now() - sentAtMs));
+    [this.#location, this.#idempotencyKey] = [location, randomUUID()];
+    if (lease !== undefined) {
+      const { id, durationSeconds: ttlSeconds } = lease;
+      const expiresAtMs = sentAtMs + ttlSeconds * 1_000;
+      this.#setValue({ kind: 'leased', fields, lease: { id, ttlSeconds, expiresAtMs, owner } });
+      return pickRenewalDelayMs(expiresAtMs - now());
+    }
+    this.#setValue({ kind: 'unleased', fields });
     const jitter = 1 + (pollJitterFraction * randomInt(-1_000, 1_001)) / 1_000;
     return Math.min(pollIntervalMs * jitter, rotationDelayMs + staticRotationDelayMs);
   }
 
-  #setLease(lease: Lease | undefined): void {
+  #setValue(value: Value): void {
     const unexpired = this.#replaced.filter(({ expiresAtMs }) => expiresAtMs > this.#options.now());
-    if (this.#lease !== undefined) this.#replaced = [...unexpired, this.#lease].slice(-replacedLeasesMax);
-    this.#lease = lease;
+    if (this.#value.kind === 'leased') this.#replaced = [...unexpired, this.#value.lease].slice(-replacedLeasesMax);
+    this.#value = value;
   }
 }

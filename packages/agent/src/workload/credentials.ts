@@ -40,6 +40,24 @@ export interface CredentialsHooks {
   readonly onChange: () => void;
 }
 
+/** How a workload reaches the cluster. */
+type LoginPlan =
+  /** The workload logs in with credentials of its own. Its token mints its SVIDs and reads its secrets. */
+  | { readonly kind: 'own'; readonly login: LoginMethod }
+  /** The host mints the SVIDs. The workload logs in with one, and its token reads its secrets. */
+  | { readonly kind: 'svid'; readonly login: LoginMethod; readonly host: HostSession }
+  /** The workload has no token, so the host mints and reads. */
+  | { readonly kind: 'host'; readonly host: HostSession };
+
+/** `minter` mints SVIDs. `reader` reads secrets and requests certificates, so `owner` holds the leases. */
+type Sessions = { readonly minter: HostSession; readonly reader: HostSession } & (
+  | { readonly owner: 'host' }
+  | { readonly owner: 'workload'; readonly own: SavedSession }
+);
+
+/** What a workload reuses from an earlier process. */
+type ResumedState = Pick<WorkloadState, 'tokens' | 'certificates' | 'secrets'>;
+
 /** Keeps the SVID, the token, the certificates and the secrets of one workload current. Each is retried by itself. */
 export class WorkloadCredentials {
   readonly retired: RetiredCredentials;
@@ -48,13 +66,8 @@ export class WorkloadCredentials {
   readonly #context: AgentContext;
   readonly #hooks: CredentialsHooks;
   readonly #identity: string;
-  readonly #owner: WorkloadState['owner'];
-  readonly #saved: WorkloadState | undefined;
-  readonly #session: SavedSession | undefined;
-  /** The session that mints SVIDs. */
-  readonly #minter: HostSession;
-  /** The session that reads secrets and requests certificates. */
-  readonly #reader: HostSession;
+  readonly #resumed: ResumedState;
+  readonly #sessions: Sessions;
   readonly #certificates = new Map<string, RenewedCertificate>();
   readonly #secrets = new Map<string, SavedSecret>();
   #secretBytes: ReadonlyMap<string, number> = new Map();
@@ -67,38 +80,20 @@ export class WorkloadCredentials {
   ) {
     this.#context = context;
     this.#hooks = hooks;
-    const { login, spiffe, files, revocationDelayMs = revocationDelayMsDefault } = options;
-    const needsToken = options.hasTokenFile || files.some(({ source }) => source.kind !== 'svid');
-    const openOwnSession = (method: LoginMethod): SavedSession =>
-      new SavedSession(context, {
-        login: method,
-        saved: this.#saved?.tokens ?? [],
-        health: hooks.getHealth('token'),
-        onChange: hooks.onChange,
-      });
-    this.#identity = describeIdentity(context, options, needsToken);
-    this.#saved = saved?.identity === this.#identity ? saved : undefined;
-    if (login.kind === 'own') {
-      this.#session = openOwnSession(login.login);
-      this.#minter = this.#session.client;
-    } else {
-      this.#session =
-        spiffe !== undefined && needsToken ? openOwnSession(buildSvidLogin(login.host, spiffe)) : undefined;
-      this.#minter = login.host;
-    }
-    this.#reader = this.#session?.client ?? this.#minter;
-    this.#owner = this.#session === undefined ? 'host' : 'workload';
+    const { spiffe, files, revocationDelayMs = revocationDelayMsDefault } = options;
+    const plan = planLogin(options);
+    this.#identity = describeIdentity(context, options, plan);
+    this.#resumed = saved?.identity === this.#identity ? saved : { tokens: [], certificates: {}, secrets: {} };
+    this.#sessions = this.#openSessions(plan);
+    const { minter, reader } = this.#sessions;
     // The workloads of a host share its subscription and its reports, so the cluster's load does not grow with their number.
-    this.#changes = context.changes.getWatcher(this.#minter);
-    this.bundleHolder = context.reports.openHolder(
-      this.#minter,
-      login.kind === 'own' ? options.name : context.hostName,
-    );
+    this.#changes = context.changes.getWatcher(minter);
+    this.bundleHolder = context.reports.openHolder(minter, plan.kind === 'own' ? options.name : context.hostName);
     if (spiffe !== undefined) this.#startSvid(spiffe);
     for (const { source } of files) this.#startSource(source);
     this.retired = new RetiredCredentials({
-      initial: saved === undefined ? [] : this.#saved === undefined ? listCredentials(saved) : this.#listUnused(saved),
-      clients: { client: context.client, host: this.#minter, workload: this.#reader },
+      initial: saved === undefined ? [] : this.#listUnused(saved),
+      clients: { client: context.client, host: minter, workload: reader },
       delayMs: revocationDelayMs,
       health: hooks.getHealth('revocation'),
       now: context.now,
@@ -109,7 +104,7 @@ export class WorkloadCredentials {
   /** Returns undefined before the first value. The value may have expired. */
   getValue(source: ValueSource): SourceValue | undefined {
     if (source.kind === 'token') {
-      const token = this.#session?.current;
+      const token = this.#sessions.owner === 'workload' ? this.#sessions.own.current : undefined;
       return token && { fields: { token: token.id.revealText() }, expiresMs: token.expiresMs };
     }
     if (source.kind === 'secret') {
@@ -140,15 +135,15 @@ export class WorkloadCredentials {
   buildIdentitySource(spiffe: SpiffeSpec): IdentitySource {
     return {
       getIdentity: () => this.getSpiffeIdentity(),
-      mintJwt: (audience) => mintJwtSvid(this.#minter, spiffe, audience),
+      mintJwt: (audience) => mintJwtSvid(this.#sessions.minter, spiffe, audience),
     };
   }
 
   save(): Omit<WorkloadState, 'files' | 'access' | 'reloadedDigest'> {
     return {
       identity: this.#identity,
-      owner: this.#owner,
-      tokens: this.#session?.save() ?? [],
+      owner: this.#sessions.owner,
+      tokens: this.#sessions.owner === 'workload' ? this.#sessions.own.save() : [],
       certificates: Object.fromEntries([...this.#certificates].map(([key, certificate]) => [key, certificate.save()])),
       secrets: Object.fromEntries([...this.#secrets].map(([key, { state }]) => [key, state])),
       retired: this.retired.entries,
@@ -157,18 +152,31 @@ export class WorkloadCredentials {
 
   /** Stops renewal, and waits for the requests that may create a lease or a token. */
   async stop(): Promise<void> {
-    const parts = [...this.#certificates.values(), ...this.#secrets.values(), this.retired];
-    await Promise.all([...parts.map((part) => part.stop()), this.#session?.stop()]);
+    const session = this.#sessions.owner === 'workload' ? [this.#sessions.own] : [];
+    const parts = [...this.#certificates.values(), ...this.#secrets.values(), this.retired, ...session];
+    await Promise.all(parts.map((part) => part.stop()));
+  }
+
+  #openSessions(plan: LoginPlan): Sessions {
+    if (plan.kind === 'host') return { owner: 'host', minter: plan.host, reader: plan.host };
+    const own = new SavedSession(this.#context, {
+      login: plan.login,
+      saved: this.#resumed.tokens,
+      health: this.#hooks.getHealth('token'),
+      onChange: this.#hooks.onChange,
+    });
+    return { owner: 'workload', own, minter: plan.kind === 'svid' ? plan.host : own.client, reader: own.client };
   }
 
   #startSvid(spiffe: SpiffeSpec): void {
     const { client, minter } = this.#context;
+    const session = this.#sessions.minter;
     const { mount, role, isFederated = false } = spiffe;
     this.#startCertificate('svid', {
       action: `mint an SVID from ${mount}/role/${role}`,
-      issue: (signal) => minter.mint(this.#minter, spiffe, signal),
-      schedule: minter.getSchedule(this.#minter),
-      location: isFederated ? { kind: 'federated', mount, client: this.#minter } : { kind: 'spiffe', mount, client },
+      issue: (signal) => minter.mint(session, spiffe, signal),
+      schedule: minter.getSchedule(session),
+      location: isFederated ? { kind: 'federated', mount, client: session } : { kind: 'spiffe', mount, client },
     });
   }
 
@@ -177,14 +185,14 @@ export class WorkloadCredentials {
     if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
     if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
     const secret = new SavedSecret(this.#context, {
-      client: this.#reader,
+      client: this.#sessions.reader,
       path: source.path,
       changes: this.#changes,
       checkFields: (fields) => this.#reserveBytes(key, fields),
-      saved: this.#saved?.secrets[key],
+      saved: this.#resumed.secrets[key],
       health: this.#hooks.getHealth(key),
       onChange: this.#hooks.onChange,
-      onReplace: ({ id, expiresMs }) => this.retired.add({ kind: `${this.#owner}-lease`, id, expiresMs }),
+      onReplace: ({ id, expiresMs }) => this.retired.add({ kind: `${this.#sessions.owner}-lease`, id, expiresMs }),
     });
     this.#secrets.set(key, secret);
   }
@@ -200,7 +208,8 @@ export class WorkloadCredentials {
   #startPkiCertificate(key: string, request: CertificateRequest): void {
     this.#startCertificate(key, {
       action: `obtain a certificate from ${request.mount}/sign/${request.role}`,
-      issue: (signal) => requestCertificate(this.#reader, request, { signal, keyQueue: this.#context.keyQueue }),
+      issue: (signal) =>
+        requestCertificate(this.#sessions.reader, request, { signal, keyQueue: this.#context.keyQueue }),
       schedule: new RenewalSchedule(),
       location: { kind: 'pki', mount: request.mount, client: this.#context.client },
     });
@@ -212,24 +221,14 @@ export class WorkloadCredentials {
   ): void {
     const { bundles, now } = this.#context;
     const { getHealth, runStep, onChange } = this.#hooks;
-    const saved = this.#saved?.certificates[key];
-    this.#certificates.set(
-      key,
-      new RenewedCertificate({
-        ...source,
-        bundles,
-        changes: this.#changes,
-        now,
-        saved,
-        health: getHealth(key),
-        runStep,
-        onChange,
-      }),
-    );
+    const saved = this.#resumed.certificates[key];
+    const options = { ...source, bundles, changes: this.#changes, now, saved, runStep, onChange };
+    this.#certificates.set(key, new RenewedCertificate({ ...options, health: getHealth(key) }));
   }
 
-  /** Returns the retired credentials of `saved`, and the leases of its secrets that no file uses any longer. */
+  /** Returns the credentials of `saved` that must be revoked: all of another identity, or else those that are no longer used. */
   #listUnused(saved: WorkloadState): readonly RetiredCredential[] {
+    if (saved.identity !== this.#identity) return listCredentials(saved);
     const leases = Object.entries(saved.secrets).flatMap(([key, secret]) =>
       this.#secrets.has(key) ? [] : (secret?.lease ?? []),
     );
@@ -240,19 +239,18 @@ export class WorkloadCredentials {
   }
 }
 
-/** A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections. */
-function buildSvidLogin(host: HostSession, spiffe: SpiffeSpec): LoginMethod {
+function planLogin({ login, spiffe, files, hasTokenFile }: WorkloadOptions): LoginPlan {
+  const needsToken = hasTokenFile || files.some(({ source }) => source.kind !== 'svid');
+  if (login.kind === 'own' || spiffe === undefined || !needsToken) return login;
   const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
-  return { method: 'jwt', mount, role, jwt: async () => (await mintJwtSvid(host, spiffe, [audience])).revealText() };
+  // A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections.
+  const jwt = async (): Promise<string> => (await mintJwtSvid(login.host, spiffe, [audience])).revealText();
+  return { kind: 'svid', host: login.host, login: { method: 'jwt', mount, role, jwt } };
 }
 
-function describeIdentity(
-  { connection }: AgentContext,
-  { login, spiffe, access }: WorkloadOptions,
-  needsToken: boolean,
-): string {
+function describeIdentity({ connection }: AgentContext, { spiffe, access }: WorkloadOptions, plan: LoginPlan): string {
   // JSON omits the functions that read credentials.
-  const caller = login.kind === 'own' ? login.login : { hasToken: spiffe !== undefined && needsToken };
+  const caller = plan.kind === 'own' ? plan.login : { hasToken: plan.kind === 'svid' };
   return computeDigest(
     // The previous group may have copied the keys and tokens, so another group gets new ones.
     JSON.stringify([
