@@ -1,6 +1,6 @@
 import { CertificateRenewer, type HeldCertificate, type Identity } from '@lockstep/client/rotation/certificate-renewer';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import type { IssuedCertificate } from '@lockstep/client/rotation/trust-bundle';
+import type { IssuedChain } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import type { WatchChanges } from '../sources/source.ts';
@@ -9,7 +9,7 @@ import type { RunStep } from '../workload/step-queue.ts';
 import type { RenewalSchedule } from './renewal-schedule.ts';
 import { type BundleLocation, type MountBundle, parseRoots, type TrustBundles } from './trust-bundles.ts';
 
-export interface WorkloadCertificate extends IssuedCertificate {
+export interface WorkloadCertificate extends IssuedChain {
   /** PKCS #8 PEM. */
   readonly key: Secret;
   readonly serialNumber: string;

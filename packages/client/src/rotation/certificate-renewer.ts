@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { candidateRootsMax } from './limits.ts';
 import { computeUsableLifetimeMs } from './refresh-loop.ts';
-import type { IssuedCertificate, PolledBundle, TrustBundle } from './trust-bundle.ts';
+import type { IssuedChain, PolledBundle, TrustBundle } from './trust-bundle.ts';
 
 export type HeldCertificate<Issued> = Issued & {
   /** Both times are by the local clock. */
@@ -38,7 +38,7 @@ export interface RenewerOptions<Issued, Bundle extends TrustBundle> {
  *
  * The owner calls `renew` in a loop. When the polled bundle changes, it calls `updateBundle` and wakes that loop.
  */
-export class CertificateRenewer<Issued extends IssuedCertificate, Bundle extends TrustBundle> {
+export class CertificateRenewer<Issued extends IssuedChain, Bundle extends TrustBundle> {
   /** Called after each change of `current`. */
   readonly listeners: Set<(identity: Identity<Issued, Bundle>) => void> = new Set();
   readonly #options: RenewerOptions<Issued, Bundle>;

@@ -18,7 +18,7 @@ import { getStringListField, requireText, rethrowWithMessagePrefix } from './res
 import {
   decodePkiCertificate,
   decodePkiTrust,
-  type IssuedCertificate,
+  type IssuedChain,
   isSelfSigned,
   parseCertificates,
   PolledBundle,
@@ -99,7 +99,7 @@ async function readMountTrust(
   return decodePkiTrust({ certificates }, parseCertificates);
 }
 
-type KeyedCertificate = IssuedCertificate & { readonly key: string };
+type KeyedCertificate = IssuedChain & { readonly key: string };
 
 interface CertificateSource extends BackgroundOptions {
   readonly mount: string;

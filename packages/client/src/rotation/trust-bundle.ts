@@ -13,7 +13,7 @@ export interface TrustBundle {
   readonly refreshHintMs?: number | undefined;
 }
 
-export interface IssuedCertificate {
+export interface IssuedChain {
   /** The certificate in PEM, followed by its intermediate CAs. */
   readonly chain: string;
   /** The SHA-256 fingerprint of a PKI certificate's issuer. */
@@ -127,7 +127,7 @@ export const listJwtKeys = (bundle: SpiffeBundle | undefined): readonly { readon
   (bundle?.keys ?? []).filter(({ use }) => use === 'jwt-svid').map((key) => ({ ...key, use: 'sig' }));
 
 /** Decodes the response of a PKI mount's `issue` or `sign`. The chain omits the root. */
-export function decodePkiCertificate(data: JsonObject): IssuedCertificate {
+export function decodePkiCertificate(data: JsonObject): IssuedChain {
   const intermediates = getStringListField(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
   const issuer = new X509Certificate(requireText(data, 'issuing_ca'));
   return {
