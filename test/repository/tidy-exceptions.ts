@@ -5,7 +5,31 @@ export interface TidyException {
   readonly because: string;
 }
 
+/** The files that may match the text of a message, and whose text it is. */
+const matchedMessages: { readonly [path: string]: string } = {
+  'cli/src/api.ts': 'a warning has no code, so the server and the CLI share its prefix as a constant',
+  'cli/src/commands/login-oidc.ts': "Vault's API returns an error code of RFC 8628 as the message",
+  'cli/src/import/status/check-credentials.ts': "the source Vault's",
+  'cli/src/request-failure.ts': "Node's and OpenSSL's",
+  'console/src/components/notices.tsx': 'shows the command in the hint of a denial as a link',
+  'core/src/log/disk-failure.ts': "LevelDB's",
+  'database-plugin/src/conformance.ts': "checks that a plugin's errors contain no password",
+  'database-plugin/src/vault/vault-database.ts': "a Vault plugin's",
+  'engine-database/src/redis/redis.ts': "Redis's",
+  'engine-database/src/redis/sessions.ts': "Redis's",
+  'server/src/features/forwarding/forward-request.ts': "Node's",
+  'server/src/listeners/json-body.ts': "V8's",
+  'server/src/node/config-file.ts': "V8's",
+  'server/src/node/start-failure.ts': "grpc-js's",
+  'server/src/telemetry/log.ts': 'an assertion shares its prefix with the logger as a constant',
+};
+
 export const tidyExceptions: readonly TidyException[] = [
+  ...Object.entries(matchedMessages).map(([path, because]) => ({
+    rule: 'message-text',
+    path: `packages/${path}`,
+    because,
+  })),
   {
     rule: 'mocks',
     path: 'test/integration/namespaces/deletion.test.ts',

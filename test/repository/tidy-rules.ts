@@ -110,6 +110,14 @@ export const tidyRules: readonly TidyRule[] = [
     where: (path) => /^packages\/(?!yaml\/)/.test(path) && !isTestFile(path),
   }),
   createSearchRule({
+    name: 'message-text',
+    because: 'a message may be reworded: branch on the code or subcode of an error',
+    in: 'code',
+    pattern:
+      /(message|warning)(\??\.(includes|startsWith|endsWith|match|search|indexOf)\(| [!=]== ['`][^'`]).*|\.(test|exec)\([\w.?]*(message|warning)\).*/gi,
+    where: (path) => path.startsWith('packages/') && !isTestFile(path),
+  }),
+  createSearchRule({
     name: 'export-star',
     because: 'a reader must see where a name comes from',
     in: 'bare',

@@ -97,7 +97,7 @@ describe('retry limits and outcomes', () => {
 
   test('stops after attemptsMax attempts', async () => {
     const { outcome, addresses } = await run('write', [unreached]);
-    expect(outcome).toEqual({ kind: 'refused', code: 'unavailable', message: 'unreached' });
+    expect(outcome).toEqual({ kind: 'refused', code: 'unavailable', subcode: 'not-sent', message: 'unreached' });
     expect(addresses).toBe('0120120');
   });
 
@@ -141,7 +141,7 @@ describe('overloaded nodes', () => {
     code: 'unavailable',
     message: 'overloaded',
     retryAfterMs,
-    isOverloaded: true,
+    subcode: 'overloaded',
   });
 
   test('are tried again only after Retry-After', async () => {

@@ -164,8 +164,8 @@ export class RequestRetrier {
   }
 
   /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */
-  #chargeRetry({ isOverloaded }: RefusedOutcome): boolean {
-    if (isOverloaded !== true) return true;
+  #chargeRetry({ subcode }: RefusedOutcome): boolean {
+    if (subcode !== 'overloaded') return true;
     if (this.#retryBudget < 1) return false;
     this.#retryBudget -= 1;
     return true;
@@ -189,7 +189,8 @@ export class RequestRetrier {
  */
 function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: string | undefined): Outcome<Data> {
   if (unknownMessage !== undefined) return { kind: 'unknown', message: unknownMessage };
-  if (last.kind === 'not-sent') return { kind: 'refused', code: 'unavailable', message: last.message };
+  if (last.kind === 'not-sent')
+    return { kind: 'refused', code: 'unavailable', subcode: 'not-sent', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
   return last;
 }

@@ -61,17 +61,32 @@ export type ErrorCode =
   | 'internal'
   | 'outcome-unknown';
 
+/** Distinguishes failures that have the same code. A newer server may return subcodes that this list lacks. */
+export type ErrorSubcode =
+  /** `denied`: the path needs a token, and the request has none. */
+  | 'missing-token'
+  /** `denied`: the token is valid, but its policies do not allow the request. */
+  | 'policy'
+  /** `invalid-input`: the PKI role does not allow the key's type or size. */
+  | 'key-not-allowed'
+  | 'unknown-namespace'
+  | 'unknown-pki-reference'
+  /** `unavailable`: the node shed the request. */
+  | 'overloaded'
+  /** `unavailable`: the client could not connect for its last attempt. */
+  | 'not-sent';
+
 /** The request failed and is guaranteed to have had no effect. */
 export interface RefusedOutcome {
   readonly kind: 'refused';
   readonly code: ErrorCode;
+  readonly subcode?: ErrorSubcode;
+  /** Describes the failure to a person. The text may change, so branch on `code` and `subcode`. */
   readonly message: string;
   /** The request field that failed validation, if any. */
   readonly field?: string;
   /** Time after which the request may succeed, if the node reported one. */
   readonly retryAfterMs?: number;
-  /** True if the node shed the request because it is overloaded. The code is then `unavailable`. */
-  readonly isOverloaded?: true;
 }
 
 /** The write may have been applied, or may still be applied. Read the state before retrying. */

@@ -1,4 +1,4 @@
-import type { ErrorCode } from './client.ts';
+import type { ErrorCode, ErrorSubcode } from './client.ts';
 
 /** Returns the Lockstep error code from the google.rpc.ErrorInfo in a `grpc-status-details-bin` trailer, if any. */
 export function decodeErrorCode(details: Buffer): ErrorCode | undefined {
@@ -8,6 +8,17 @@ export function decodeErrorCode(details: Buffer): ErrorCode | undefined {
       return fields.get(1)?.toString('utf8').toLowerCase().replaceAll('_', '-') as ErrorCode | undefined;
   }
   return undefined;
+}
+
+/** Returns the subcode in the metadata of a google.rpc.ErrorInfo in the status details. */
+export function decodeErrorSubcode(details: Buffer): ErrorSubcode | undefined {
+  const entries = [...findDetails(details, 'ErrorInfo')]
+    .flatMap((info) => decodeFields(info))
+    .flatMap(([number, entry]) => (number === 3 ? [new Map(decodeFields(entry))] : []));
+  return entries
+    .find((entry) => entry.get(1)?.toString('utf8') === 'subcode')
+    ?.get(2)
+    ?.toString('utf8') as ErrorSubcode | undefined;
 }
 
 /** Returns the first invalid field named by a google.rpc.BadRequest in the status details. */

@@ -3,7 +3,7 @@ import type { EventEmitter } from 'node:events';
 import { type Client as Channel, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { discardStaleResult, type RequestAttemptParams, type RequestAttemptResult } from './attempts.ts';
 import { epochHeader } from './epoch-tracker.ts';
-import { decodeErrorCode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
+import { decodeErrorCode, decodeErrorSubcode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
 import { toGrpcDeadline, waitForConnection } from './grpc-channel.ts';
 import { responseBytesMax } from './limits.ts';
 import type { Message, MessageCodec } from './message-codec.ts';
@@ -83,6 +83,7 @@ function classifyError(error: ServiceError, address: string): RequestAttemptResu
   const code = decodeErrorCode(details);
   if (code === undefined) return classifyByStatus(error, address);
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: error.details };
+  const subcode = decodeErrorSubcode(details);
   const field = decodeInvalidField(details);
   const retryAfterMs = decodeRetryDelayMs(details);
   return {
@@ -91,8 +92,7 @@ function classifyError(error: ServiceError, address: string): RequestAttemptResu
     message: error.details,
     ...(field === undefined ? {} : { field }),
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-    // A node sends this trailer only when it sheds a request.
-    ...(error.metadata.get('grpc-retry-pushback-ms').length > 0 ? { isOverloaded: true } : {}),
+    ...(subcode === undefined ? {} : { subcode }),
   };
 }
 

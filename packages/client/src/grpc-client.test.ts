@@ -128,11 +128,12 @@ test("preserves the server's error code", async () => {
 test('reports that a node has shed a request', async () => {
   const address = await startServer((_call, reply) => {
     const metadata = new Metadata();
-    metadata.set('grpc-status-details-bin', encodeStatusDetails('UNAVAILABLE'));
-    metadata.set('grpc-retry-pushback-ms', '1000');
+    metadata.set('grpc-status-details-bin', encodeStatusDetails('UNAVAILABLE', 'lockstep', undefined, 'overloaded'));
     reply({ code: status.UNAVAILABLE, details: 'overloaded', metadata });
   });
-  expect(await createClient([address], { attemptsMax: 1 }).request('read', 'x')).toMatchObject({ isOverloaded: true });
+  expect(await createClient([address], { attemptsMax: 1 }).request('read', 'x')).toMatchObject({
+    subcode: 'overloaded',
+  });
 });
 
 test('returns refused if no node is reachable', async () => {

@@ -178,7 +178,7 @@ test('fails over from dead and leaderless nodes', async () => {
 test('reports that a node has shed a request', async () => {
   const headers = { 'X-Lockstep-Error': 'unavailable', 'X-Lockstep-Subcode': 'overloaded', 'Retry-After': '60' };
   const address = await startServer(json(503, { errors: ['overloaded'] }, headers));
-  expect(await createClient([address]).request('write', 'x', {})).toMatchObject({ isOverloaded: true });
+  expect(await createClient([address]).request('write', 'x', {})).toMatchObject({ subcode: 'overloaded' });
 });
 
 test('returns unknown if a write without an idempotency key times out', async () => {

@@ -12,6 +12,7 @@ import type {
   Client,
   ClientOptions,
   ErrorCode,
+  ErrorSubcode,
   IssuedCertificate,
   JsonObject,
   Operation,
@@ -211,15 +212,16 @@ function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   }
 }
 
-type ErrorDetails = Pick<RefusedOutcome, 'field' | 'retryAfterMs' | 'isOverloaded'>;
+type ErrorDetails = Pick<RefusedOutcome, 'field' | 'retryAfterMs' | 'subcode'>;
 
 function getErrorDetails(headers: { readonly [name: string]: unknown }): ErrorDetails {
   const field = headers['x-lockstep-field'];
+  const subcode = headers['x-lockstep-subcode'];
   const retryAfterMs = Number(headers['retry-after']) * 1000;
   return {
     ...(typeof field === 'string' ? { field } : {}),
     ...(retryAfterMs > 0 ? { retryAfterMs } : {}),
-    ...(headers['x-lockstep-subcode'] === 'overloaded' ? { isOverloaded: true } : {}),
+    ...(typeof subcode === 'string' ? { subcode: subcode as ErrorSubcode } : {}),
   };
 }
 

@@ -16,6 +16,6 @@ export {
 } from './rotation/managed-certificate.ts';
 export { type ManagedPool, type ManagedPoolOptions, managePool } from './rotation/managed-pool.ts';
 export { type ManagedSvidOptions, manageSvid } from './rotation/managed-svid.ts';
-export type { BackgroundOptions } from './rotation/refresh-loop.ts';
+export type { BackgroundError, BackgroundOptions } from './rotation/refresh-loop.ts';
 export { type WatchedSecret, type WatchedSecretOptions, watchSecret } from './rotation/watched-secret.ts';
 export { withNamespace } from './with-namespace.ts';

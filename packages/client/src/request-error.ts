@@ -1,4 +1,4 @@
-import type { ErrorCode, Outcome, RefusedOutcome, UnknownOutcome } from './client.ts';
+import type { ErrorCode, ErrorSubcode, Outcome, RefusedOutcome, UnknownOutcome } from './client.ts';
 
 /**
  * Returns the data of an applied outcome. Use it where an exception is the natural way to handle a failure.
@@ -16,6 +16,7 @@ export function requireApplied<Data>(outcome: Outcome<Data>): Data {
 export class RequestError extends Error {
   /** `outcome-unknown` if a write may have been applied. */
   readonly code: ErrorCode;
+  readonly subcode: ErrorSubcode | undefined;
   /** The request field that failed validation, if any. */
   readonly field: string | undefined;
   readonly outcome: RefusedOutcome | UnknownOutcome;
@@ -24,6 +25,7 @@ export class RequestError extends Error {
     super(outcome.message);
     this.name = 'RequestError';
     this.code = outcome.kind === 'refused' ? outcome.code : 'outcome-unknown';
+    this.subcode = outcome.kind === 'refused' ? outcome.subcode : undefined;
     this.field = outcome.kind === 'refused' ? outcome.field : undefined;
     this.outcome = outcome;
   }

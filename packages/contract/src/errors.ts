@@ -32,14 +32,23 @@ export const errorTable = {
 } as const;
 
 /**
- * Distinguishes errors that Vault reports with the same status. HTTP responses carry it in `X-Lockstep-Subcode`.
+ * Distinguishes errors that Vault reports with the same status. HTTP responses carry it in `X-Lockstep-Subcode`, and gRPC
+ * responses in the metadata of `ErrorInfo`. The client's `ErrorSubcode` lists them too.
  *
+ * - `missing-token`: the route needs a token, and the request has none.
+ * - `key-not-allowed`: the PKI role does not allow the key's type or size.
  * - `policy`: the token is valid, but its policies do not allow the request.
  * - `unknown-namespace`: the request's namespace does not exist or is being deleted.
  * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
  * - `overloaded`: the node shed the request before starting it.
  */
-export type ErrorSubcode = 'policy' | 'unknown-namespace' | 'unknown-pki-reference' | 'overloaded';
+export type ErrorSubcode =
+  | 'missing-token'
+  | 'key-not-allowed'
+  | 'policy'
+  | 'unknown-namespace'
+  | 'unknown-pki-reference'
+  | 'overloaded';
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and
@@ -66,8 +75,8 @@ export class LockstepError extends Error {
       cause?: unknown;
       replyBody?: { readonly [key: string]: unknown };
       field?: string;
-      subcode?: ErrorSubcode;
-      hint?: string;
+      subcode?: ErrorSubcode | undefined;
+      hint?: string | undefined;
     },
   ) {
     super(message, options?.cause === undefined ? undefined : { cause: options.cause });
@@ -102,8 +111,8 @@ export function withFieldNameInErrors<T>(field: string, validate: () => T): T {
     return validate();
   } catch (error) {
     if (!(error instanceof LockstepError) || error.code !== 'invalid-input' || error.field !== undefined) throw error;
-    const { message, cause, hint } = error;
-    throw new LockstepError(error.code, message, { cause, field, ...(hint === undefined ? {} : { hint }) });
+    const { message, cause, hint, subcode } = error;
+    throw new LockstepError(error.code, message, { cause, field, hint, subcode });
   }
 }
 

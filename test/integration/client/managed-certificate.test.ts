@@ -238,7 +238,10 @@ test('presents the intermediate, trusts only the root, and requires a client cer
 test('rejects if the first certificate is denied', async () => {
   await enableRoot('closed');
   const client = await cluster.logIn('unprivileged', 'path "other" { capabilities = ["read"] }');
-  await expect(manageCertificate(client, { ...request, mount: 'closed' })).rejects.toMatchObject({ code: 'denied' });
+  await expect(manageCertificate(client, { ...request, mount: 'closed' })).rejects.toMatchObject({
+    code: 'denied',
+    subcode: 'policy',
+  });
   await client.logOut();
 });
 

@@ -51,8 +51,7 @@ export async function requestCertificate(
     { operation: 'write', path, data },
     { signal, idempotencyKeys: 'none' },
   ).catch((error: unknown) => {
-    // The server gives no code of its own to a key that the role refuses.
-    if (!(error instanceof RequestError) || !/^role requires .*key/.test(error.message)) throw error;
+    if (!(error instanceof RequestError) || error.subcode !== 'key-not-allowed') throw error;
     const message = `${error.message}; key_type is ${request.keyType}, so change it in the file's settings or in the role`;
     throw new RequestError({ ...error.outcome, message });
   });

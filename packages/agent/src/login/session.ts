@@ -61,7 +61,7 @@ function explainFailedLogin(outcome: Exclude<Outcome, { readonly kind: 'applied'
   const { message } = outcome;
   if (outcome.kind !== 'refused' || (outcome.code !== 'denied' && outcome.code !== 'invalid-input')) return message;
   // Like Vault, the server answers a path without a mount as if it needed a token.
-  if (message.startsWith('missing client token'))
+  if (outcome.subcode === 'missing-token')
     return 'no auth method is enabled at this path; compare it with lockstep auth list';
   if (typeof data['secret_id'] === 'string' && data['secret_id'].startsWith('hvs.'))
     return `${message}; if the secret ID is wrapped, replace it with the output of lockstep unwrap -field=secret_id TOKEN`;

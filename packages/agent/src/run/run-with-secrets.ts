@@ -1,7 +1,7 @@
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
-import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { openSession } from '../login/session.ts';
 import { openSource, type Source } from '../sources/source.ts';
 import { CommandProcess, type CommandResult, type Environment } from './command-process.ts';
@@ -98,7 +98,7 @@ class Run {
       signal: this.#startCancelled.signal,
       pollIntervalMs: restart?.pollIntervalMs,
       onChange: restart && (() => this.#restartIfChanged()),
-      onError: (error: Error) => this.#warn(error),
+      onError: (error: BackgroundError) => this.#warn(error),
     };
     const results = await Promise.allSettled(
       [...new Set(mappings.map(({ path }) => path))].map(async (path) => {
@@ -162,7 +162,7 @@ class Run {
     const { token } = connection;
     const hasLease = [...this.#sources.values()].some(({ expiresAtMs }) => expiresAtMs !== undefined);
     if (token === undefined || (!hasLease && restart === undefined)) return;
-    const onError = (error: Error): void => (this.#hasEnded ? undefined : this.#warn(error));
+    const onError = (error: BackgroundError): void => (this.#hasEnded ? undefined : this.#warn(error));
     const session = openSession(this.#client, { connection, login: { method: 'token', token: () => token }, onError });
     // The session renews the token once it has looked it up, so only the lookup needs retries here.
     const lookup = new RefreshLoop(
@@ -203,9 +203,7 @@ class Run {
     return buildVariables(this.#options.mappings, (path) => this.#sources.get(path)?.revealFields() ?? {});
   }
 
-  #warn({ message }: Error): void {
-    // The text before the first colon names the action that failed.
-    const [action = ''] = message.split(': ', 1);
+  #warn({ action, message }: BackgroundError): void {
     if (performance.now() - (this.#warnedAtMs.get(action) ?? -Infinity) < warningIntervalMs) return;
     this.#warnedAtMs.set(action, performance.now());
     this.#options.log(message);

@@ -89,17 +89,15 @@ export async function readSecret(
   };
 }
 
-function explainRefusal({ code, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {
+function explainRefusal({ code, subcode, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {
   if (code === 'not-found' && engine === 'assumed-kv-v2') return 'no secrets engine is mounted at this path';
   const hint = apiPath.includes('/data/data/') ? '; write the path without "data/"' : '';
   if (code === 'not-found' && engine !== 'other')
     return `the secret at "${apiPath}" does not exist or is deleted${hint}`;
   if (code !== 'denied') return message;
-  const denialId = /lockstep policy explain ([\w-]+)/.exec(message)?.[1];
-  // Only a denial by a policy has an ID.
-  if (denialId === undefined) return `${message}; check that the token has not expired, and is valid in this namespace`;
+  if (subcode !== 'policy') return `${message}; check that the token has not expired, and is valid in this namespace`;
   const alternative = engine === 'assumed-kv-v2' ? ` (or on "${path}", if the mount is not KV version 2)` : '';
-  return `permission denied; the token needs the "read" capability on "${apiPath}"${alternative}${hint}; to see why, pass the denial ID to: lockstep policy explain ${denialId}`;
+  return `the token needs the "read" capability on "${apiPath}"${alternative}${hint}; ${message}`;
 }
 
 function isObject(value: unknown): value is JsonObject {

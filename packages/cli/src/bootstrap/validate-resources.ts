@@ -26,8 +26,7 @@ export async function validateResources(declared: readonly DeclaredResource[]): 
         unchecked.push(`${place}: ${path}: the files do not declare its mount, or it needs a node`);
       for (const { field = '', message } of found ?? [])
         problems.push(`${fieldPlaces?.get(field) ?? place}: ${path}: ${message}`);
-      for (const { message } of unresolved?.values() ?? [])
-        unchecked.push(message.startsWith(place) ? message : `${place}: ${message}`);
+      for (const { message } of unresolved?.values() ?? []) unchecked.push(message);
     }
   }
   return { problems, unchecked };

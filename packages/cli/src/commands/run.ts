@@ -156,7 +156,7 @@ function finishLike(result: CommandResult, program: string): number {
 function toCliError(error: unknown, settings: ClientSettings): unknown {
   if (error instanceof MappingError) return createLocalError(error.message);
   if (!(error instanceof RequestError)) return error;
-  if (error.message.includes(': cannot connect to ')) return createConnectionError(error.message, settings);
+  if (error.subcode === 'not-sent') return createConnectionError(error.message, settings);
   const message = settings.namespace === '' ? error.message : `${error.message}\nNamespace: ${settings.namespace}`;
   const hint = error.code === 'denied' ? describeTokenSource(settings) : undefined;
   return new CliError(remoteErrorExitCode, message, hint);

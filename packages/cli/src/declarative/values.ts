@@ -51,11 +51,11 @@ export function resolveFieldValues(
   return { data: Object.fromEntries(entries), hidden, unresolved };
 }
 
-function readReferencedFile({ readText }: EnvAndFileReferenceSources, file: string): string | CliError {
+function readReferencedFile({ readText }: EnvAndFileReferenceSources, file: string, place: string): string | CliError {
   try {
     return readText(file).replace(/\n$/, '');
   } catch (error) {
-    if (error instanceof CliError) return error;
+    if (error instanceof CliError) return new CliError(error.exitCode, `${place}: ${error.message}`, error.hint);
     throw error;
   }
 }
@@ -67,7 +67,7 @@ function resolveReference(
 ): string | CliError | undefined {
   const { env, file, generate } = input;
   const isReference = Object.keys(input).length === 1;
-  if (isReference && typeof file === 'string') return readReferencedFile(references, file);
+  if (isReference && typeof file === 'string') return readReferencedFile(references, file, place);
   if (isReference && typeof generate === 'number' && generate >= generatedLengthMin && generate <= generatedLengthMax)
     return generated + randomBytes(generate).toString('base64url').slice(0, generate);
   if (isReference && typeof env === 'string') {

@@ -14,7 +14,12 @@ export interface BackgroundOptions {
    * Receives each failure of the background work, which is then retried with backoff. The errors contain no secrets.
    * Defaults to `process.emitWarning`.
    */
-  readonly onError?: ((error: Error) => void) | undefined;
+  readonly onError?: ((error: BackgroundError) => void) | undefined;
+}
+
+export interface BackgroundError extends Error {
+  /** The work that failed, such as `renew the token`. It stays the same if a retry fails for another reason. */
+  readonly action: string;
 }
 
 /** Schedules `work` after `ms` and returns a function that cancels it. */
@@ -115,7 +120,8 @@ export function computeUsableLifetimeMs(startMs: number, expiresMs: number, nowM
 
 /** Passes a background failure to `onError`. Never throws, even if `onError` does. */
 export function reportError({ onError }: BackgroundOptions, action: string, cause: unknown): void {
-  const error = new Error(`cannot ${action}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+  const message = `cannot ${action}: ${cause instanceof Error ? cause.message : String(cause)}`;
+  const error = Object.assign(new Error(message, { cause }), { action });
   const warn = (): void => process.emitWarning(error.message, 'LockstepWarning');
   if (onError === undefined) warn();
   else invokeCallbackCatchingErrors(() => onError(error), warn);

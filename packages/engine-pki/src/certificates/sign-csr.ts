@@ -32,12 +32,15 @@ export async function signCsr(call: Call, values: SignParams): Promise<Decision<
 /** Throws `invalid-input` if the key is not of the role's type or is too small. */
 export function checkKeyAgainstRole(key: PublicKey, role: Role): void {
   if (role.key_type !== 'any' && role.key_type !== key.type)
-    throw new LockstepError('invalid-input', `role requires keys of type ${role.key_type}`);
+    throw new LockstepError('invalid-input', `role requires keys of type ${role.key_type}`, {
+      subcode: 'key-not-allowed',
+    });
   const minimumBits = getMinimumKeyBits(role, key.type);
   if (key.bits < minimumBits)
     throw new LockstepError(
       'invalid-input',
       `role requires a minimum of a ${minimumBits}-bit key, but CSR's key is ${key.bits} bits`,
+      { subcode: 'key-not-allowed' },
     );
 }
 

@@ -54,7 +54,8 @@ async function authorizeToken(
   { route }: Match,
 ): Promise<TimeMs> {
   if (!sealController.hasKeys) throw new LockstepError('sealed', 'Vault is sealed');
-  if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
+  if (request.token === undefined)
+    throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
   const deadline = getRequestDeadline(request, performance.now());
   const now = await host.confirmRead(deadline);
   const { scope = rootScope } = request;

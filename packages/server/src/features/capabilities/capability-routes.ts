@@ -144,7 +144,7 @@ function neverRecorded(): never {
 
 function requireCallerToken(host: TokenVerifier, call: Call): Token {
   const found = call.presentedToken && findValidToken(host, call.presentedToken, call.now);
-  if (found === undefined) throw new LockstepError('denied', 'missing client token');
+  if (found === undefined) throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
   return found;
 }
 

@@ -39,7 +39,10 @@ function encodeStatusDetails(
   const info = errorInfo.encode({
     reason: toErrorInfoReason(response.code),
     domain: 'lockstep',
-    metadata: [{ key: 'request_id', value: requestId }],
+    metadata: [
+      { key: 'request_id', value: requestId },
+      ...(response.subcode === undefined ? [] : [{ key: 'subcode', value: response.subcode }]),
+    ],
   });
   const list = [packAny('ErrorInfo', info)];
   const after = response.retryAfterSeconds;

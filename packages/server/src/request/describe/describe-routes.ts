@@ -63,7 +63,8 @@ export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[]
       isPublic: true,
       fields: { path: textField({ description: 'The path, with its mount', default: '' }) },
       handle: async (call, { path }) => {
-        if (call.caller === undefined) throw new LockstepError('denied', 'missing client token');
+        if (call.caller === undefined)
+          throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
         return { reply: buildHelpReply(await listVisibleMounts(host, call), path) };
       },
     }),

@@ -156,7 +156,7 @@ function noRouteError(host: MountRouter, { operation, path }: ApiRequest, lookup
 }
 
 function unauthenticatedError({ token, operation, path, data }: ApiRequest): LockstepError {
-  if (token === undefined) return new LockstepError('denied', 'missing client token');
+  if (token === undefined) return new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
   // For an unwrap, the caller's token is the wrapping token unless the body supplies one.
   const isUnwrap = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
   return isUnwrap ? createInvalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
