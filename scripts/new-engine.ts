@@ -52,9 +52,20 @@ export function listRegistrationEdits(kind: ScaffoldKind, name: string): readonl
     before: "export { kv } from '@lockstep/engine-kv/engine';",
     text: `export { ${name}Engine } from '@lockstep/${module}/engine';\n`,
   });
-  if (kind === 'auth') return [register(`auth/${name}`)];
+  const addToPruneTest = (text: string): TextInsertion => ({
+    path: 'packages/cli/src/declarative/prune/undeclared.integration.test.ts',
+    before: "  'mounts/database': ",
+    text: `  ${text},\n`,
+  });
+  if (kind === 'auth') return [register(`auth/${name}`), addToPruneTest(`'auth/${name}': [{ 'role/a': {} }]`)];
   return [
     register(`engine-${name}`),
+    addToPruneTest(`'mounts/${name}': [{ 'items/a': { text: 'a' } }]`),
+    {
+      path: 'ARCHITECTURE.md',
+      before: '[**engine-kv**]',
+      text: `[**engine-${name}**](packages/engine-${name}/README.md), `,
+    },
     {
       path: 'packages/server/package.json',
       before: '    "@lockstep/engine-kv": "workspace:*",',

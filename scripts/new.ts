@@ -31,13 +31,12 @@ function main([kind, name = '', ...others]: readonly string[]): number {
   // An engine is a new package, which pnpm must link.
   if (kind === 'engine' && !runScript('setup.mjs', '--change-lock')) return 1;
   if (!runScript('fix.ts', ...[...files.keys()].filter((path) => path.endsWith('.ts')))) return 1;
+  if (!['api-docs', 'standby-rules', 'recording'].every((task) => runScript('generate.ts', task))) return 1;
   console.log(`
 Try it:
   npm test -- ${getScaffoldFolder(kind, name)}
   npm start                     then: scripts/lockstep ${kind === 'auth' ? 'auth' : 'secrets'} enable ${name}
-When its routes and facts are final, the full test suite needs two more steps:
-  npm run generate -- api-docs
-  npm run generate -- recording     after its recording.fixture.ts records each kind of fact`);
+After changing the sample's routes or facts, update the generated files as docs/design/add-an-engine.md describes.`);
   return 0;
 }
 

@@ -126,6 +126,11 @@ export const generatorTasks: Tasks = {
     args: ['run', 'test/docs/api-page.integration.test.ts', '--update'],
     summary: 'Update the API reference, and the public routes in SECURITY.md',
   },
+  'standby-rules': {
+    file: vitest,
+    args: ['run', 'test/integration/regions/standby-rules.test.ts', '-t', 'has a reviewed rule', '--update'],
+    summary: 'Update the list of the writes that wait for a standby region',
+  },
   'cli-docs': {
     file: vitest,
     args: ['run', 'packages/cli/src/reference-page.test.ts', '--update'],

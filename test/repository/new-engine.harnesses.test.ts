@@ -43,9 +43,10 @@ function run(...args: readonly string[]): void {
   expect(status, stdout + stderr).toBe(0);
 }
 
-/** Reads the copy's files, without the proto lock file and the packages' `exports`, which `npm run fix` generates. */
+/** Reads the copy's files, without the generated ones and the packages' `exports`. */
 function readSources(): ReadonlyMap<string, string> {
-  const exclude = (path: string): boolean => /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json)$/.test(path);
+  const exclude = (path: string): boolean =>
+    /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json|reference\/api(\.md)?|SECURITY\.md)$/.test(path);
   const paths = globSync('**/*.{ts,tsx,mjs,json,yaml,proto,md}', { cwd: copy, exclude }).filter(
     (path) => !exclude(path),
   );
@@ -82,10 +83,12 @@ async function createRole(role: string): Promise<{ readonly [name: string]: unkn
 const logIn = async (body: { readonly [name: string]: unknown }): Promise<number> =>
   (await node.call('POST', 'auth/badge/login', { body, token: '' })).status;
 
-it('changes at most three files outside its own folders and generated files', () => {
+it('changes at most three files of the product outside its own folders and generated files', () => {
+  const pruneTest = 'packages/cli/src/declarative/prune/undeclared.integration.test.ts';
+  const server = ['package.json', 'src/engines.ts', 'tsconfig.json'].map((file) => `packages/server/${file}`);
   expect(Object.fromEntries(changedFiles)).toEqual({
-    engine: ['packages/server/package.json', 'packages/server/src/engines.ts', 'packages/server/tsconfig.json'],
-    auth: ['packages/server/src/engines.ts'],
+    engine: ['ARCHITECTURE.md', pruneTest, ...server],
+    auth: [pruneTest, 'packages/server/src/engines.ts'],
   });
 });
 
@@ -112,14 +115,35 @@ it('generates code that compiles and passes its tests and the repository rules',
 });
 
 it('adds the routes to the API reference', () => {
-  run('scripts/generate.ts', 'api-docs');
   const page = readFileSync(join(copy, 'docs/reference/api.md'), 'utf8');
   for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | [POST](`);
 });
 
-it('adds every kind of fact to a new recording', () => {
-  run('scripts/generate.ts', 'recording');
-  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', 'recordings/recorded.test.ts');
+it('passes the tests that list every engine', () => {
+  const files = [
+    'docs.unit',
+    'api-page.integration',
+    'regions/standby-rules',
+    'recordings/recorded',
+    'undeclared.integration',
+  ];
+  const names = [
+    'its map',
+    'a README',
+    'every path and field',
+    'needs no token',
+    'a reviewed rule',
+    'every kind of fact',
+  ];
+  const pattern = [...names, 'recording v', 'filled mount of .?(greeting|badge)'].join('|');
+  run(
+    'node_modules/vitest/vitest.mjs',
+    'run',
+    '--reporter=dot',
+    '-t',
+    pattern,
+    ...files.map((file) => `${file}.test.ts`),
+  );
 });
 
 it('adds the routes to the generated security tests', async () => {
