@@ -9,7 +9,7 @@ export interface TidyException {
 const matchedMessages: { readonly [path: string]: string } = {
   'cli/src/api.ts': 'a warning has no code, so the server and the CLI share its prefix as a constant',
   'cli/src/commands/login-oidc.ts': "Vault's API returns an error code of RFC 8628 as the message",
-  'cli/src/import/status/check-credentials.ts': "the source Vault's",
+  'importer/src/status/check-credentials.ts': "the source Vault's",
   'cli/src/request-failure.ts': "Node's and OpenSSL's",
   'console/src/components/notices.tsx': 'shows the command in the hint of a denial as a link',
   'core/src/log/disk-failure.ts': "LevelDB's",
