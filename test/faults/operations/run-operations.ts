@@ -126,8 +126,8 @@ function toTarget(
   { caFile, token }: Pick<Run, 'caFile' | 'token'>,
   { address }: Pick<Machine, 'address'>,
 ): WriteTarget {
-  const call: WriteTarget['call'] = (method, path, { body } = {}) =>
-    sendAdminRequest({ address, caFile, token, method, path, ...(body && { body }) });
+  const call: WriteTarget['call'] = (method, path, options) =>
+    sendAdminRequest({ address, caFile, token, method, path, ...(options?.body && { body: options.body }) });
   return { name: address, isRunning: true, call };
 }
 

@@ -222,7 +222,7 @@ export class TestCluster implements AsyncDisposable {
   /** Makes `close` keep the cluster's directory, with a copy of the logs, and prints its path. */
   keep(): void {
     this.#isKept = true;
-    console.log(`the cluster's files are in ${this.directory}`);
+    process.stdout.write(`the cluster's files are in ${this.directory}\n`);
   }
 
   /** Ends all nodes, including paused ones, and deletes the cluster's own directory. */
