@@ -7,6 +7,8 @@ import { getTestLogFolder } from '../../scripts/test-suites.ts';
 const registered = Symbol.for('lockstep.module-resolver');
 if (!Reflect.has(globalThis, registered)) registerModuleResolver();
 Reflect.set(globalThis, registered, true);
+// Some commands restrict the umask of their process. A later file's check of a file mode could then not fail.
+process.umask(0o022);
 process.env['LOCKSTEP_TEST_LOGS'] = getTestLogFolder(expect.getState().testPath ?? '');
 // Write the compile cache explicitly. Node writes it only on a normal exit, and Vitest stops its workers with a signal.
 afterAll(() => flushCompileCache());
