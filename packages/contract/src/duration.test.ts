@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { readOwnThreadCpuMs } from './cpu-time.fixture.ts';
 import { durationSecondsMax, formatGoDuration, parseDuration } from './duration.ts';
 
 const accepted: readonly (readonly [unknown, number])[] = [
@@ -84,7 +85,9 @@ describe('parseDuration', () => {
 
   it('handles many components in linear time', () => {
     const hostile = `${'1s'.repeat(200_000)}x`;
+    const start = readOwnThreadCpuMs();
     expect(() => parseDuration('ttl', hostile)).toThrow('ttl must be a duration');
+    expect(readOwnThreadCpuMs() - start).toBeLessThan(2_000);
   });
 });
 

@@ -1,3 +1,4 @@
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { expect, test } from 'vitest';
 import { findPasswordInUrl } from './password-in-url.ts';
 
@@ -27,6 +28,8 @@ test.each([
 test.each([':', '@', 'password=', "password='", 'a://:', '@tcp('])(
   'handles many repetitions of %s quickly',
   (fragment) => {
-    for (const start of ['', 'a://', 'u:']) findPasswordInUrl(start + fragment.repeat(100_000));
+    const start = readOwnThreadCpuMs();
+    for (const prefix of ['', 'a://', 'u:']) findPasswordInUrl(prefix + fragment.repeat(100_000));
+    expect(readOwnThreadCpuMs() - start).toBeLessThan(2_000);
   },
 );
