@@ -10,7 +10,7 @@ const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...gateSuites, ...serialSuites].includes(suite));
 
 /** Files share a worker, which then loads the server once, unless they change the state of the process. */
-const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
+const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|setFlagsFromString|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
 const { shared = [], isolated = [] } = Object.groupBy(listSuiteTestFiles(gateSuites), (file) =>
   changesProcess.test(readFileSync(join(import.meta.dirname, file), 'utf8')) ? 'isolated' : 'shared',
 );

@@ -101,7 +101,8 @@ export class Session {
 
 /** Gives a test read access to the state of the node that serves the next request. The spy changes no behavior. */
 export function observeHost(): { readonly host: () => Host } {
-  const spy = vi.spyOn(Host.prototype, 'confirmRead');
+  // An earlier file in this process may have left the spy in place, with the calls of its own node.
+  const spy = vi.spyOn(Host.prototype, 'confirmRead').mockClear();
   let found: Host | undefined;
   return {
     host: () => {
