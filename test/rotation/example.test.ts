@@ -88,7 +88,8 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', asyn
   // This timeout is shorter than the interval between periodic reads, so only an event can deliver the key in time.
   await expect.poll(async () => (await load.send('another-key')).status, { timeout: 20_000 }).toBe(200);
 
-  await waitForLifetimes(lifetimeCount);
+  // All lifetimes together take longer than one wait may.
+  for (let count = 1; count <= lifetimeCount; count++) await waitForLifetimes(count);
   await load.stop();
   for (const child of processes.toReversed()) {
     child.kill('SIGTERM');

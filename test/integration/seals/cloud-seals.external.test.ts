@@ -47,7 +47,7 @@ function azureSeal(): object {
     client_id: clientId,
     client_secret: clientSecret,
     authority_host: authorityHost,
-    ca_file: '../azure-ca.pem',
+    ca_file: join(directory, 'azure-ca.pem'),
   };
 }
 
