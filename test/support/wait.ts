@@ -4,6 +4,8 @@ export function pause(ms: number): Promise<void> {
 
 /** The deadline of every wait in a test. It only detects a hang, so it must hold on a busy machine. */
 export const waitTimeoutMs = 90_000;
+/** The deadline of a wait for an effect that one of the server's fixed timers, of 30 s or more, would also have. */
+export const shortWaitTimeoutMs = 20_000;
 export const pollIntervalMs = 20;
 
 export type Truthy<T> = Exclude<T, false | 0 | '' | null | undefined>;

@@ -369,7 +369,7 @@ describe('the agent', () => {
   itOnMachine('delivers a new root before a certificate under it', 'new-root', async (machine) => {
     await enablePki(cluster, 'new-root');
     const web = { from: 'new-root/issue/web', common_name: 'a' };
-    machine.refreshIntervalMs = 60_000;
+    machine.refreshIntervalMs = 600_000;
     await machine.start({
       web: { files: { cert: { ...web, field: 'chain' }, roots: { ...web, field: 'trust_bundle' } } },
     });

@@ -1,7 +1,6 @@
 // The agent's subscription and its reports. The agents poll once a minute, so within these tests only an event can inform them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import { type JsonObject, requireApplied } from '@lockstep/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -34,7 +33,9 @@ async function start(name: string, workloads: JsonObject, hostPolicy = 'fleet'):
   const machine = await Machine.create(cluster, name, { token_policies: hostPolicy });
   machines.push(machine);
   machine.writeConfig(workloads);
-  machine.agent = await startAgent(readAgentConfig(machine.configFile), machine.environment);
+  // No periodic read occurs during a test, so only an event can deliver a change.
+  machine.refreshIntervalMs = 600_000;
+  machine.agent = await startAgent(machine.readConfig(), machine.environment);
   await machine.waitUntilReady(...Object.keys(workloads));
   await machine.waitFor(() => machine.logged.join().includes(' changes'));
   return machine;

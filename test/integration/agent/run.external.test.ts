@@ -41,9 +41,9 @@ function lockstep(line: string, command: readonly string[] = [], variables: Node
   return startProgram(process.execPath, [cli, ...line.split(' '), ...command], variables);
 }
 
-/** Runs a shell script, which can call `idle` to wait for signals. */
+/** Runs a shell script, which can call `idle` to wait for signals. `idle` outlasts the deadline of a wait. */
 function run(options: string, script: string, variables: NodeJS.ProcessEnv = {}) {
-  const idle = 'idle() { for i in $(seq 1200); do sleep 0.05; done; } 2>/dev/null';
+  const idle = 'idle() { for i in $(seq 3000); do sleep 0.05; done; } 2>/dev/null';
   return lockstep(`run ${options} -- sh -c`, [`${idle}; ${script}`], variables);
 }
 

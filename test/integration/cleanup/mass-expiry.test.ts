@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { keysPerExpirySweepMax, leasesPerExpiryBatchMax, revokedTokensPerCleanupMax } from '@lockstep/server/limits';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { waitUntil } from '../../support/wait.ts';
+import { shortWaitTimeoutMs, waitUntil } from '../../support/wait.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
@@ -88,7 +88,10 @@ test('a hung database shows as a backlog, and does not delay other leases of the
   expect(external.listAccounts('app')).toHaveLength(users);
   external.hold({ pid: process.pid, operation: 'revoke', role: 'app' }, 'received');
   await write('auth/token/revoke', { token: holder });
-  await waitUntil(async () => (await list('sys/leases/lookup/ssh/creds/otp')).length === before.length);
+  // A cleanup that waits for the database would continue when the plugin's calls time out.
+  await expect
+    .poll(() => list('sys/leases/lookup/ssh/creds/otp'), { timeout: shortWaitTimeoutMs })
+    .toHaveLength(before.length);
   expect(external.listAccounts('app')).toHaveLength(users);
 
   node.advance(600_000);

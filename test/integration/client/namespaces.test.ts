@@ -64,7 +64,7 @@ test('logs in to a namespace, renews there, and rotates credentials in its child
   const dev = withNamespace(client, 'shop/dev');
 
   const certificate = await manageCertificate(dev, { role: 'web', common_name: 'web.internal', ttl: '1h' });
-  const secret = await watchSecret(dev, { path: 'app' });
+  const secret = await watchSecret(dev, { path: 'app', refreshIntervalMs: 3_600_000 });
   expect(secret.value).toEqual({ namespace: 'shop/dev/' });
   const lookUp = async (): Promise<JsonObject> =>
     requireApplied(await client.request('read', 'auth/token/lookup-self'));

@@ -153,7 +153,8 @@ test.each(['GET', 'LIST'])(
     const upgrade =
       'GET /v1/sys/events/subscribe/* HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n';
     socket.write(`${method} /v1/sys/mounts HTTP/1.1\r\nHost: a\r\n\r\n${upgrade}`);
-    await once(socket, 'close');
+    // The keep-alive timeout is longer than the poll's deadline, but not than the test's.
+    await expect.poll(() => socket.closed).toBe(true);
     await put('app/still');
     expect(node.logged).not.toContain('-fault');
   },

@@ -112,7 +112,8 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
     ['HEADERS_OVERFLOW', (response) => response.writeHead(200, { a: 'a'.repeat(100_000) }).end()],
     ['SELF_SIGNED', (response) => response.end(), { ca_cert: '' }],
   ];
-  await write(`${hooks}/hanging`, { ...opened.use(await startWebhookReceiver(() => undefined)).fields, timeout: 60 });
+  const hanging = opened.use(await startWebhookReceiver(() => undefined));
+  await write(`${hooks}/hanging`, { ...hanging.fields, timeout: 60 });
   for (const [at, [, respond, more]] of bad.entries())
     await write(`${hooks}/n${at}`, {
       ...opened.use(await startWebhookReceiver(respond)).fields,
@@ -125,6 +126,9 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
     await expectStatus(`n${at}`, { state: 'failing', dropped: 1, last_error: expect.stringContaining(error) });
   await put('2');
   await expect.poll(good.names).toEqual(['1', '2']);
+  // The first attempt has not timed out yet.
+  await expectStatus('hanging', { state: 'active' });
+  expect(hanging.names()).toEqual(['1']);
 });
 
 test("a webhook has its last writer's current policies, also after that token is revoked", async () => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { waitUntil } from '../../support/wait.ts';
+import { shortWaitTimeoutMs, waitUntil } from '../../support/wait.ts';
 import { getExternalSystemPlugin, FakeExternalSystem } from './interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
@@ -30,7 +30,9 @@ test('immediately drops an account that is created after its lease was revoked',
   expect([await leaseCount(), external.accounts.size]).toEqual([0, 0]);
   external.release(() => true);
   expect(await pending).toMatchObject({ status: 400, text: expect.stringContaining('lease was revoked while') });
-  await waitUntil(async () => external.accounts.size === 0 && (await leaseCount()) === 0);
+  // The account would also be dropped after the request's deadline, as in the next test.
+  const countBoth = async (): Promise<unknown> => [await leaseCount(), external.accounts.size];
+  await expect.poll(countBoth, { timeout: shortWaitTimeoutMs }).toEqual([0, 0]);
 });
 
 test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
@@ -43,7 +45,8 @@ test('drops an account created after the client disconnected, once the request d
   await external.allArrived();
   controller.abort();
   expect(await pending).toBe('left');
-  await waitUntil(async () => (await leaseCount()) === 0);
+  // The request's deadline would also end the lease.
+  await expect.poll(leaseCount, { timeout: shortWaitTimeoutMs }).toBe(0);
   external.release(() => true);
   await waitUntil(() => Promise.resolve(external.accounts.size === 1));
   node.advance(70_000);

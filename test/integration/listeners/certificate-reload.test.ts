@@ -17,7 +17,7 @@ import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TestCluster, startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { waitUntil } from '../../support/wait.ts';
+import { shortWaitTimeoutMs, waitUntil } from '../../support/wait.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, openTlsSocket, sendRequest, type Transport, transports } from './tls-client.fixture.ts';
 
@@ -129,10 +129,12 @@ test('a node renews its own certificate with the same key, names and CA, but not
   });
   writeFileSync(join(identity, 'node.pem'), `${encodePem('CERTIFICATE', old)}\n`);
   process.kill(member.process.pid ?? expect.unreachable(), 'SIGHUP');
-  await waitUntil(async () => {
+  const isRenewed = async (): Promise<boolean> => {
     const { subjectAltName, validFromDate } = await fetchCertificate('http', member.http);
     return subjectAltName === new X509Certificate(old).subjectAltName && validFromDate.getTime() > Date.now() - dayMs;
-  });
+  };
+  // Without the signal, the node would renew the certificate after a minute.
+  await expect.poll(isRenewed, { timeout: shortWaitTimeoutMs }).toBe(true);
   expect((await fetchCertificate('http', member.http)).raw).toEqual(readDer('node.pem'));
   await member.data('GET', 'sys/mounts');
 

@@ -11,6 +11,7 @@ import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { shortWaitTimeoutMs } from '../../support/wait.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
 const domain = createTestTrustDomain('other.org');
@@ -104,12 +105,14 @@ test("a changing bundle waits for an ancestor's quota, while CAs rotate and leas
   node.advance(5_000);
   await expect.poll(() => node.logged.match(/scheduled-job-throttled/g)?.length).toBe(4);
   const fetches = sequence;
+  // A job that waited for the quota would run after 30 s.
+  const polling = { timeout: shortWaitTimeoutMs };
   for (let round = 0; round < 2; round++) {
     const version = readVersion(issuers);
     node.advance(6_000);
-    await expect.poll(() => readVersion(issuers)).not.toBe(version);
+    await expect.poll(() => readVersion(issuers), polling).not.toBe(version);
   }
-  await expect.poll(() => host.state(expiry.mount).get(expiry.key)).toBeUndefined();
+  await expect.poll(() => host.state(expiry.mount).get(expiry.key), polling).toBeUndefined();
   // Each fetch costs 30 s of the quota. Without it, there would be eight more.
   expect(sequence - fetches).toBeLessThan(3);
 });

@@ -6,6 +6,7 @@ import { FaultInjectingProxy } from '@lockstep/engine-database/test-servers/faul
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { shortWaitTimeoutMs } from '../../support/wait.ts';
 
 /** Exceeds the connection pool size, so that some requests queue. */
 const concurrentRequests = 10;
@@ -131,7 +132,9 @@ test('a hung database does not delay lease expiry on another connection of the s
   try {
     await node.call('POST', 'sys/leases/revoke-prefix/database/creds/hung', { body: { sync: false } });
     const { username } = JSON.parse((await requestCredentials('brief', '90s')).text).data;
-    await expect.poll(async () => await postgresql.listAccounts(), { interval: 200 }).not.toContain(username);
+    // A delayed expiry would run when the hung revocations time out.
+    const polling = { timeout: shortWaitTimeoutMs, interval: 200 };
+    await expect.poll(() => postgresql.listAccounts(), polling).not.toContain(username);
   } finally {
     resumed.resolve(undefined);
   }

@@ -39,7 +39,9 @@ const common: Omit<Parameters<typeof startHttpListener>[0], 'limits'> = {
 };
 
 async function startHttp(options: Partial<Parameters<typeof startHttpListener>[0]> = {}): Promise<HttpListener> {
-  const listener = await startHttpListener({ ...common, ...options });
+  // A timeout must not close a connection that a test expects a limit to close.
+  const limits = { headersTimeoutMs: 3_600_000, requestTimeoutMs: 3_600_000, ...options.limits };
+  const listener = await startHttpListener({ ...common, ...options, limits });
   cleanups.push(() => listener.close());
   return listener;
 }
@@ -212,10 +214,8 @@ describe('unauthenticated gRPC clients', () => {
 
   test('limits the number of connections', async () => {
     const { port } = await startGrpc(2);
-    const first = (await open(port)).resume();
-    await open(port);
-    await open(port);
-    await expect.poll(() => first.closed).toBe(true);
+    const sockets = [await open(port), await open(port), await open(port)];
+    await expect.poll(() => sockets.map((socket) => socket.resume().closed)).toEqual([true, false, false]);
   });
 
   test('health watches from one network do not evict those from another', async (context) => {
