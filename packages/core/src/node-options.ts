@@ -93,7 +93,7 @@ export interface NodeOptions {
 export interface ConsensusNode extends Consensus {
   /** Resumes applying entries, for example after unseal. */
   readonly resumeApply: () => void;
-  /** Starts an election immediately. Used in tests and at bootstrap. */
+  /** Starts an election immediately, unless the node could not start one after an election timeout. */
   readonly campaign: () => void;
   /**
    * Starts a leadership transfer to `to`, or to the most up-to-date voter, without reporting the result. Does nothing

@@ -31,6 +31,20 @@ function startCluster(count = 3, options: ConstructorParameters<typeof TestNodes
   return nodes;
 }
 
+test('a fenced node does not campaign, even if it is the only voter', () => {
+  const nodes = new TestNodes(1);
+  const { node } = nodes.get(1);
+  let isFenced = true;
+  node.stopReplicationWhile(() => isFenced);
+  node.campaign();
+  nodes.time.pass(200);
+  expect(node.status().raft).toMatchObject({ role: 'follower', term: 0 });
+  isFenced = false;
+  node.campaign();
+  nodes.time.pass(200);
+  expect(node.status().raft.role).toBe('leader');
+});
+
 test('refuses a transaction only after leaderWaitMs without a leader', () => {
   const nodes = new TestNodes(3, { timings: { leaderWaitMs: 300 } });
   const result = propose(nodes.get(2), 'a');

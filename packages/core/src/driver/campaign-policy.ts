@@ -10,12 +10,14 @@ export interface CampaignConditions {
   readonly isInstalling: boolean;
   /** False once the node has learned of its removal. */
   readonly isMember: boolean;
+  /** Whether the node is forbidden to vote, which includes voting for itself. */
+  readonly isFenced: boolean;
 }
 
 /**
  * Decides whether this node may start an election.
  *
- * - A node never campaigns while its disk is stalled or while it installs a snapshot.
+ * - A node never campaigns while it is fenced, its disk is stalled or it installs a snapshot.
  * - A node that is sealed or has an unhealthy disk waits several election timeouts, to let a healthier node win.
  * - A sealed node with an empty log does not wait, because all nodes of a new cluster are sealed.
  */
@@ -40,8 +42,9 @@ export class CampaignPolicy {
       isDiskHealthy: isDiskFit,
       isInstalling,
       isMember,
+      isFenced,
     } = this.#getConditions();
-    if (isDiskStalled || isInstalling || !isMember) return false;
+    if (isDiskStalled || isInstalling || !isMember || isFenced) return false;
     if (isDiskFit && (!isSealed || isLogEmpty)) return true;
     this.#leaderlessTimeouts++;
     return this.#leaderlessTimeouts >= unhealthyNodeCampaignDelayFactor;

@@ -447,6 +447,7 @@ export class Driver {
       isDiskHealthy: this.#disk.isHealthy,
       isInstalling: this.#install.isInstalling || this.state.isRefetching,
       isMember: this.membership.membershipStatus === 'member',
+      isFenced: this.#isFenced,
     };
   }
 
