@@ -46,7 +46,7 @@ import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
 import { startLeaderJobs } from './leader-jobs.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
-import { TraceExporter } from '../telemetry/tracing/traces.ts';
+import { openTraces } from './open-traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { defineRegionSealCheck } from '../features/seals/region-seals.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
@@ -431,17 +431,4 @@ async function startServing(
 
 function logRequestFault(log: Logger, request: string, error: unknown): void {
   log.named('request').error('request-fault', { request, ...toErrorLogFields(error) });
-}
-
-function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {
-  if (config.traces === undefined) return undefined;
-  const traces = new TraceExporter(config.traces, {
-    node: config.node.name,
-    random: createPooledRandom(),
-    log,
-    wallMs,
-  });
-  opened.defer(() => traces.close());
-  metrics.watchTraces(() => traces.counts);
-  return traces;
 }
