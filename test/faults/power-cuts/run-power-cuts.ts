@@ -39,7 +39,11 @@ const thinkTimeMs = 3;
 export async function runPowerCuts(options: PowerCutOptions, report: (line: string) => void): Promise<PowerCutResult> {
   const { nodes, seed, sabotage } = options;
   const random = createSeededRandom(seed);
-  const nodeArguments = sabotage === undefined ? [] : ['--import', new URL(`./${sabotage}.mjs`, import.meta.url).href];
+  const builds = {
+    'no-fsync': new URL('./no-fsync.mjs', import.meta.url),
+    'late-fsync': new URL('./late-fsync.mjs', import.meta.url),
+  };
+  const nodeArguments = sabotage === undefined ? [] : ['--import', builds[sabotage].href];
   await using cluster = await TestCluster.create({ nodes, hasTls: true, hasKv: true, nodeArguments });
   if (options.keep) cluster.keep();
   const supply = new PowerSupply(cluster.nodes.map(({ folder }) => folder));
