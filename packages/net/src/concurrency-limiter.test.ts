@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
 /** Returns a limiter with one slot, and a function to submit tasks that run until their `finish` is called. */
-function createLimiter(queuedMax: number, queueTimeoutMs = 60_000) {
-  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, queueTimeoutMs }, (reason) => new Error(reason));
+function createLimiter(queuedMax: number, timeout: { queueTimeoutMs?: number } = {}) {
+  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, ...timeout }, (reason) => new Error(reason));
   const started: string[] = [];
   const submit = (name: string, { signal = new AbortController().signal, address = '127.0.0.1' } = {}) => {
     const work = Promise.withResolvers<void>();
@@ -54,7 +54,7 @@ test('removes an aborted task from the queue', async () => {
 });
 
 test('refuses a task that has waited too long, and frees its place in the queue', async () => {
-  const { started, submit } = createLimiter(1, 1);
+  const { started, submit } = createLimiter(1, { queueTimeoutMs: 1 });
   const running = submit('running');
   await expect(submit('late').result).rejects.toThrow('overloaded');
   const next = submit('next');
