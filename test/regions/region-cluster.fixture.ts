@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { EventEmitter, on } from 'node:events';
-import { appendFileSync, copyFileSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client, ClientOptions, JsonObject } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
@@ -14,7 +14,7 @@ import { docCommandEnv } from '../docs/page-commands.ts';
 import { startNodeControlServer } from '../docs/node-control-server.ts';
 import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
 import { requireStringField } from '../support/require-string-field.ts';
-import { pause } from '../support/wait.ts';
+import { waitUntil } from '../support/wait.ts';
 import { RegionNetwork } from './region-network.fixture.ts';
 import { type ListeningMachine, lockstepArguments, RegionNode } from './region-node.fixture.ts';
 
@@ -29,7 +29,7 @@ export interface RegionClusterOptions {
 
 /** Six nodes start slowly on a busy machine. */
 const stepTimeoutMs = 240_000;
-const logFile = process.env['LOCKSTEP_REGIONS_LOG'];
+const logFolder = process.env['LOCKSTEP_TEST_LOGS'];
 const password = 'a-password-for-this-test';
 const resources = {
   mounts: { secret: { type: 'kv-v2' } },
@@ -62,6 +62,7 @@ export class RegionCluster implements AsyncDisposable {
   private constructor(stack: AsyncDisposableStack, network: RegionNetwork, machines: readonly ListeningMachine[]) {
     this.#resources = stack;
     this.folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-regions-'))).path;
+    if (logFolder !== undefined) mkdirSync(logFolder, { recursive: true });
     this.network = network;
     this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.addLine(line)));
     stack.defer(async () => void (await Promise.all(this.nodes.map((node) => node.stop('SIGKILL')))));
@@ -155,7 +156,7 @@ export class RegionCluster implements AsyncDisposable {
   /** Adds a line to the log. It must start with the name of its machine. */
   addLine(line: string): void {
     this.log.push(line);
-    if (logFile !== undefined) appendFileSync(logFile, `${line}\n`);
+    if (logFolder !== undefined) appendFileSync(join(logFolder, `${basename(this.folder)}.log`), `${line}\n`);
     this.#lines.emit('line', line);
   }
 
@@ -171,11 +172,11 @@ export class RegionCluster implements AsyncDisposable {
     throw new Error('there is no leader');
   }
 
-  /** Polls the condition. On timeout, throws an error with the end of the nodes' logs. */
+  /** Polls the condition. On failure, throws an error with the end of the nodes' logs. */
   async waitUntil(subject: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    for (const deadline = performance.now() + stepTimeoutMs; !(await condition()); await pause(200))
-      if (performance.now() > deadline)
-        throw new Error(`timed out waiting for ${subject}:\n${this.log.slice(-40).join('\n')}`);
+    await waitUntil(condition, subject).catch((cause: unknown) => {
+      throw new Error(`${cause}\n${this.log.slice(-40).join('\n')}`, { cause });
+    });
   }
 
   /**

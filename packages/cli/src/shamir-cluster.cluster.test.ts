@@ -1,131 +1,56 @@
-import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/test/support/cluster/ports';
-import { run } from './program.ts';
-import { createTerminal, runCli } from './run-cli.fixture.ts';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { waitUntil } from '@lockstep/test/support/wait';
+import { type CliResult, createTerminal, runCli } from './run-cli.fixture.ts';
 
 // Operates three Shamir-sealed `lockstep server` processes using only the CLI. Each test depends on the previous ones.
-const checkout = fileURLToPath(new URL('../../../', import.meta.url));
-const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
-const home = mkdtempSync(join(tmpdir(), 'lockstep-shamir-'));
-/** Startup timeout. Three cold starts and an election can take minutes on a loaded machine. */
-const readyWithinMs = 180_000;
-/** How long the test waits for a node to shut down. */
-const stopWithinMs = 30_000;
-const pollIntervalMs = 50;
-/** Enables the compile cache, as `scripts/lockstep` does, to speed up repeated starts. */
-const compileCacheEnvironment = { NODE_COMPILE_CACHE: join(checkout, 'node_modules', '.cache', 'node') };
-const servers = new Map<string, ChildProcess>();
-let cluster: ClusterFiles;
+const program = join(import.meta.dirname, 'server-command.fixture.ts');
+const settings = { seal: { type: 'shamir' }, dev: undefined };
+const cluster = await TestCluster.create({ nodes: 3, hasTls: true, program, settings });
+const home = cluster.directory;
 let shares: readonly string[];
 let rootToken: string;
 
-beforeAll(async () => {
-  cluster = await openClusterFiles({
-    directory: join(home, 'cluster'),
-    nodes: 3,
-    basePort: nextBasePort(),
-    plainHttp: false,
-  });
-  for (const { configFile } of cluster.nodes) {
-    const { dev: _, ...config } = JSON.parse(readFileSync(configFile, 'utf8'));
-    writeFileSync(configFile, JSON.stringify({ ...config, seal: { type: 'shamir' } }));
-  }
-  await startAll();
-});
-
-afterAll(async () => {
-  await stopAll();
-  rmSync(home, { recursive: true, force: true });
-});
+beforeAll(startAll);
+afterAll(() => cluster.close());
 
 async function startAll(): Promise<void> {
-  for (const node of cluster.nodes) {
-    const log = openSync(node.logFile, 'a', 0o600);
-    const stdio: StdioOptions = ['ignore', log, log];
-    const env = { ...process.env, ...compileCacheEnvironment };
-    servers.set(node.name, spawn(process.execPath, [program, 'server', '--config', node.configFile], { stdio, env }));
-    closeSync(log);
-  }
-  for (const node of cluster.nodes) {
-    await until(async () => {
-      const code = servers.get(node.name)?.exitCode;
-      if (code !== null) throw new Error(`${node.name} ended with ${code}: ${readFileSync(node.logFile, 'utf8')}`);
-      return (await runOn(node, 'status')).exit === 2;
-    });
-  }
+  await cluster.open();
+  for (const node of cluster.nodes)
+    await node.until('its status', async () => (await runOn(node, 'status')).code === 2);
 }
 
-/** Stops all nodes, killing any that time out, and returns their exit codes. */
-async function stopAll(): Promise<readonly unknown[]> {
-  const codes: unknown[] = [];
-  for (const [name, child] of servers) {
-    servers.delete(name);
-    if (child.exitCode !== null) continue;
-    const ended = once(child, 'exit', { signal: AbortSignal.timeout(stopWithinMs) });
-    child.kill('SIGTERM');
-    try {
-      codes.push((await ended)[0]);
-    } catch {
-      child.kill('SIGKILL');
-      codes.push('killed');
-    }
-  }
-  return codes;
-}
-
-interface CommandResult {
-  readonly exit: number;
-  readonly out: string;
-  readonly err: string;
+function sendSignal(node: TestNode, signal: NodeJS.Signals): void {
+  process.kill(node.process.pid ?? expect.unreachable(), signal);
 }
 
 /** Runs a space-separated command line against a node, in this process to avoid startup costs. */
-async function runOn(node: DevNodeFiles, line: string, stdin = ''): Promise<CommandResult> {
-  let [out, err] = ['', ''];
-  const exit = await run(line.split(' '), {
-    print: (printed) => void (out += printed),
-    printError: (printed) => void (err += printed),
-    readStdin: async () => stdin,
-    promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_CACERT: cluster.caFile },
-    homeDirectory: home,
-  });
-  return { exit, out, err };
+function runOn(node: TestNode, line: string, stdin = ''): Promise<CliResult> {
+  const terminal = createTerminal(home, { LOCKSTEP_ADDR: node.http, LOCKSTEP_CACERT: cluster.caFile });
+  return runCli(line, { ...terminal, readStdin: async () => stdin });
 }
 
-async function mustRun(node: DevNodeFiles, line: string, stdin = ''): Promise<string> {
-  const { exit, out, err } = await runOn(node, line, stdin);
-  if (exit !== 0) throw new Error(`${node.name}: lockstep ${line} ended with ${exit}: ${err}${out}`);
+async function mustRun(node: TestNode, line: string, stdin = ''): Promise<string> {
+  const { code, out, err } = await runOn(node, line, stdin);
+  if (code !== 0) throw new Error(`${node.name}: lockstep ${line} ended with ${code}: ${err}${out}`);
   return out;
 }
 
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + readyWithinMs;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`not within ${readyWithinMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-  }
-}
-
-const nodeAt = (position: number): DevNodeFiles => cluster.nodes[position] ?? expect.unreachable();
+const nodeAt = (position: number): TestNode => cluster.getNode(position);
 const share = (position: number): string => shares[position] ?? expect.unreachable();
 
-async function unseal(node: DevNodeFiles, which: readonly number[]): Promise<string> {
+async function unseal(node: TestNode, which: readonly number[]): Promise<string> {
   let last = '';
   for (const position of which) last = await mustRun(node, 'unseal -', `${share(position)}\n`);
   return last;
 }
 
 /** Returns the index of the leader, according to an unsealed node. */
-async function findLeaderIndex(node: DevNodeFiles): Promise<number> {
+async function findLeaderIndex(node: TestNode): Promise<number> {
   const { out } = await runOn(node, 'status');
   return cluster.nodes.findIndex(({ http }) => new RegExp(`^Active Node Address +${http}$`, 'm').test(out));
 }
@@ -139,30 +64,30 @@ test('names only its own option for an unknown CA', async () => {
 describe('a new cluster', () => {
   test('reports that it is not initialized', async () => {
     const status = await runOn(nodeAt(0), 'status');
-    expect(status).toMatchObject({ exit: 2, err: '' });
+    expect(status).toMatchObject({ code: 2, err: '' });
     expect(status.out).toMatch(/^Seal Type +shamir\nInitialized +false\nSealed +true$/m);
     expect(await runOn(nodeAt(1), 'init -status')).toMatchObject({
-      exit: 2,
+      code: 2,
       out: 'The cluster is not initialized\n',
     });
     expect(await runOn(nodeAt(2), 'unseal -', 'x')).toMatchObject({
-      exit: 2,
+      code: 2,
       err: expect.stringContaining('lockstep init'),
     });
     const read = await runOn(nodeAt(0), 'kv get secret/a');
-    expect(read).toMatchObject({ exit: 2, out: '', err: expect.stringContaining('Code: 503 (not-initialized)') });
+    expect(read).toMatchObject({ code: 2, out: '', err: expect.stringContaining('Code: 503 (not-initialized)') });
   });
 
   test('is initialized once, with five shares and a threshold of three', async () => {
-    let initResult: CommandResult | undefined;
+    let initResult: CliResult | undefined;
     // Initialize through all nodes concurrently. Only one may succeed.
-    await until(async () => {
+    await waitUntil(async () => {
       const tries = await Promise.all(
         cluster.nodes.map((node) => runOn(node, 'init -key-shares=5 -key-threshold=3 -format=json')),
       );
-      const [won, ...alsoWon] = tries.filter(({ exit }) => exit === 0);
+      const [won, ...alsoWon] = tries.filter(({ code }) => code === 0);
       expect(alsoWon).toEqual([]);
-      for (const { err } of tries.filter(({ exit }) => exit !== 0))
+      for (const { err } of tries.filter(({ code }) => code !== 0))
         expect(err).toMatch(won === undefined ? /\(no-leader\)/ : /\(no-leader\)|already initialized/);
       initResult = won;
       return won !== undefined;
@@ -177,8 +102,8 @@ describe('a new cluster', () => {
     rootToken = keys.root_token;
     expect(new Set(shares).size).toBe(5);
     for (const node of cluster.nodes) {
-      await until(async () => (await runOn(node, 'init -status')).exit === 0);
-      expect((await runOn(node, 'init')).exit).toBe(2);
+      await waitUntil(async () => (await runOn(node, 'init -status')).code === 0);
+      expect((await runOn(node, 'init')).code).toBe(2);
       expect((await runOn(node, 'status')).out).toMatch(/^Sealed +true\n[^]*Unseal Progress +0\/3$/m);
     }
   });
@@ -188,7 +113,7 @@ describe('unsealing', () => {
   test('requires three distinct shares, rejects invalid ones, and supports reset', async () => {
     const node = nodeAt(1);
     expect(await runOn(node, 'unseal -', 'nonsense')).toMatchObject({
-      exit: 2,
+      code: 2,
       err: expect.stringContaining('unseal key must be'),
     });
     expect(await mustRun(node, 'unseal -', share(0))).toMatch(/Unseal Progress +1\/3/);
@@ -196,18 +121,18 @@ describe('unsealing', () => {
     expect(await mustRun(node, `unseal ${share(1)}`)).toMatch(/Unseal Progress +2\/3/);
     expect(await mustRun(node, 'unseal -reset')).toMatch(/Unseal Progress +0\/3/);
     expect(await unseal(node, [4, 2, 0])).toMatch(/^Sealed +false$/m);
-    expect(await runOn(node, 'status')).toMatchObject({ exit: 0 });
+    expect(await runOn(node, 'status')).toMatchObject({ code: 0 });
   });
 
   test('makes the first unsealed node the leader, and the cluster serves requests', async () => {
     const node = nodeAt(1);
     expect(await mustRun(node, 'login -', rootToken)).toMatch(/^token_policies +\[root\]$/m);
-    await until(async () => (await runOn(node, 'secrets enable -path=secret -version=2 kv')).exit === 0);
+    await waitUntil(async () => (await runOn(node, 'secrets enable -path=secret -version=2 kv')).code === 0);
     expect(await findLeaderIndex(node)).toBe(1);
     await mustRun(node, 'kv put secret/first a=1');
     for (const position of [0, 2]) {
       const refused = await runOn(nodeAt(position), 'kv get secret/first');
-      expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('Unseal the node: lockstep unseal.') });
+      expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('Unseal the node: lockstep unseal.') });
       await unseal(nodeAt(position), [position, 3, 4]);
       expect(await mustRun(nodeAt(position), 'kv get -field=a secret/first')).toBe('1');
     }
@@ -221,8 +146,8 @@ describe('secrets and certificates', () => {
     const printed = JSON.parse(await mustRun(nodeAt(1), 'kv get -format=json secret/app/db'));
     expect(printed.data).toMatchObject({ data: { user: 'app' }, metadata: { version: 1 } });
     expect(await mustRun(nodeAt(1), 'kv list secret')).toBe('Keys\n----\napp/\nfirst\n');
-    expect(await runOn(nodeAt(1), 'kv get secret/none')).toMatchObject({ exit: 2, out: '' });
-    expect(await runOn(nodeAt(1), 'kv get')).toMatchObject({ exit: 1, out: '' });
+    expect(await runOn(nodeAt(1), 'kv get secret/none')).toMatchObject({ code: 2, out: '' });
+    expect(await runOn(nodeAt(1), 'kv get')).toMatchObject({ code: 1, out: '' });
   });
 
   test('creates a ten-year CA and issues a certificate', async () => {
@@ -236,7 +161,7 @@ describe('secrets and certificates', () => {
     expect(Date.parse(ca.validTo) - Date.now()).toBeGreaterThan(3_600_000 * 24 * 3649);
     expect(warnings).toEqual([expect.stringContaining('TTL "100h0m0s" is longer than permitted maxTTL "72h0m0s"')]);
     const refused = await runOn(nodeAt(1), 'pki issue web common_name=evil.com');
-    expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('evil.com not allowed by this role') });
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('evil.com not allowed by this role') });
     const wrong = await runOn(nodeAt(1), 'pki issue web common_name=a.example.com ttl=long');
     expect(wrong.err).toContain('Code: 400 (invalid-input, field ttl)');
   });
@@ -246,8 +171,8 @@ describe('secrets and certificates', () => {
     const token = await mustRun(nodeAt(0), 'token create -policy=reader -ttl=1h -field=token');
     await mustRun(nodeAt(2), 'login -no-print -', token);
     expect(await mustRun(nodeAt(2), 'kv get -field=user secret/app/db')).toBe('app');
-    expect(await runOn(nodeAt(2), 'kv put secret/app/db user=me')).toMatchObject({ exit: 2, out: '' });
-    expect(await runOn(nodeAt(2), 'seal')).toMatchObject({ exit: 2, out: '' });
+    expect(await runOn(nodeAt(2), 'kv put secret/app/db user=me')).toMatchObject({ code: 2, out: '' });
+    expect(await runOn(nodeAt(2), 'seal')).toMatchObject({ code: 2, out: '' });
     await mustRun(nodeAt(0), 'login -no-print -', rootToken);
   });
 });
@@ -257,10 +182,10 @@ describe('sealing', () => {
     const leader = await findLeaderIndex(nodeAt(0));
     const other = nodeAt((leader + 1) % 3);
     expect(await mustRun(nodeAt(leader), 'seal')).toBe('Success! The node is sealed.\n');
-    expect(await runOn(nodeAt(leader), 'status')).toMatchObject({ exit: 2 });
+    expect(await runOn(nodeAt(leader), 'status')).toMatchObject({ code: 2 });
     const refused = await runOn(nodeAt(leader), 'kv get secret/app/db');
-    expect(refused).toMatchObject({ exit: 2, err: expect.stringContaining('Code: 503 (sealed)') });
-    await until(async () => (await runOn(other, 'kv put secret/meanwhile b=2')).exit === 0);
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('Code: 503 (sealed)') });
+    await waitUntil(async () => (await runOn(other, 'kv put secret/meanwhile b=2')).code === 0);
     expect(await findLeaderIndex(other)).not.toBe(leader);
     await unseal(nodeAt(leader), [1, 2, 3]);
     expect(await mustRun(nodeAt(leader), 'kv get -field=b secret/meanwhile')).toBe('2');
@@ -269,30 +194,25 @@ describe('sealing', () => {
   test('reopens a moved audit file on SIGHUP', async () => {
     const node = nodeAt(0);
     renameSync(node.auditFile, `${node.auditFile}.1`);
-    servers.get(node.name)?.kill('SIGHUP');
-    await until(async () => {
+    sendSignal(node, 'SIGHUP');
+    await waitUntil(async () => {
       await mustRun(node, 'kv get secret/first');
-      return hasContent(node.auditFile);
+      return existsSync(node.auditFile) && node.audited !== '';
     });
     await mustRun(node, 'kv get secret/first');
-    expect(readFileSync(node.auditFile, 'utf8')).toContain('"path":"secret/data/first"');
+    expect(node.audited).toContain('"path":"secret/data/first"');
   });
 
   test('retains acknowledged writes across a full restart and unseal', async () => {
-    expect(await stopAll()).toEqual([0, 0, 0]);
+    for (const node of cluster.nodes) {
+      sendSignal(node, 'SIGTERM');
+      expect(await node.waitForExit()).toBe(0);
+    }
     await startAll();
     for (const node of cluster.nodes) await unseal(node, [0, 2, 4]);
     for (const node of cluster.nodes) {
-      await until(async () => (await runOn(node, 'kv get -field=password secret/app/db')).out === 'hunter2');
+      await waitUntil(async () => (await runOn(node, 'kv get -field=password secret/app/db')).out === 'hunter2');
       expect(await mustRun(node, 'pki list')).toMatch(/^Keys\n----\n[0-9a-f:]{59}\n/);
     }
   });
 });
-
-function hasContent(file: string): boolean {
-  try {
-    return readFileSync(file, 'utf8').length > 0;
-  } catch {
-    return false;
-  }
-}

@@ -1,24 +1,26 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { Secret } from '@lockstep/contract/secret';
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { nextBasePort } from '@lockstep/test/support/cluster/ports';
+import { waitUntil } from '@lockstep/test/support/wait';
 import { deriveInitialRootToken } from '@lockstep/server/features/cluster/auto-join/initial-root-token';
 import { deriveAutoJoinKeys } from '@lockstep/server/features/cluster/auto-join/protocol';
 import { NodeIdentityStore } from '@lockstep/server/node/bootstrap/node-identity';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { run } from '../program.ts';
+import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 
 // Starts three node processes from one cluster file and expects an unsealed cluster without manual steps.
 const home = mkdtempSync(join(tmpdir(), 'lockstep-first-start-'));
+const logs = join(process.env['LOCKSTEP_TEST_LOGS'] ?? home, basename(home));
 const file = join(home, 'cluster.yaml');
 const names = ['node-1', 'node-2', 'node-3'] as const;
 type Name = (typeof names)[number];
@@ -31,6 +33,7 @@ const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? 
 let cluster = '';
 
 beforeAll(async () => {
+  mkdirSync(logs, { recursive: true });
   writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
   writeFileSync(join(home, 'seal.key'), randomBytes(32), { mode: 0o600 });
   writeFileSync(join(home, 'secret'), randomBytes(32).toString('base64'));
@@ -54,7 +57,7 @@ afterAll(async () => {
 });
 
 function start(name: Name): void {
-  const log = openSync(join(home, `${name}.log`), 'a');
+  const log = openSync(join(logs, `${name}.log`), 'a');
   const program = fileURLToPath(new URL('../main.ts', import.meta.url));
   const child = spawn(process.execPath, [program, 'server', '-f', file, '--node', name], {
     stdio: ['ignore', log, log],
@@ -74,35 +77,14 @@ async function kill(name: Name): Promise<void> {
 }
 
 const readLog = (name: Name): string => {
-  const log = join(home, `${name}.log`);
+  const log = join(logs, `${name}.log`);
   return existsSync(log) ? readFileSync(log, 'utf8') : '';
 };
 
-async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const logs = (): string => names.map((name) => readLog(name).slice(-2_000)).join('\n');
-  await expect
-    .poll(async () => ((await condition()) ? description : `${description}: not yet\n${logs()}`), {
-      interval: 100,
-    })
-    .toBe(description);
-}
-
-async function lockstep(
-  at: Name,
-  ...args: readonly string[]
-): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
-  let out = '';
-  let err = '';
-  const code = await run(args, {
-    print: (line) => (out += line),
-    printError: (line) => (err += line),
-    readStdin: async () => '',
-    promptHidden: undefined,
-    environment: { VAULT_ADDR: addresses.get(at), VAULT_CACERT: join(home, at, 'identity', 'ca.pem'), ...environment },
-    homeDirectory: home,
-  });
-  return { code, out, err };
-}
+const lockstep = (at: Name, ...args: readonly string[]): Promise<CliResult> => {
+  const connection = { VAULT_ADDR: addresses.get(at), VAULT_CACERT: join(home, at, 'identity', 'ca.pem') };
+  return runCli(args, createTerminal(home, { ...connection, ...environment }));
+};
 
 test('does not bootstrap if an attacker relays the other nodes’ ports to the first node', async () => {
   const portOf = (name: Name): number => Number(new URL(addresses.get(name) ?? '').port);
@@ -116,7 +98,7 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
     );
   writeFileSync(file, cluster);
   start('node-1');
-  await until('the node receives its own responses', () => /bootstrapping|answers as/.test(readLog('node-1')));
+  await waitUntil(() => /bootstrapping|answers as/.test(readLog('node-1')), 'the node receives its own responses');
   await kill('node-1');
   for (const relay of relays) relay.close();
   expect(readLog('node-1')).not.toContain('bootstrapping');
@@ -129,28 +111,28 @@ test('the other nodes finish the setup if the bootstrap node is killed', async (
     `${cluster}${example.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
   );
   names.forEach(start);
-  await until('the file is refused', () => readLog('node-1').includes('first-start-retrying'));
+  await waitUntil(() => readLog('node-1').includes('first-start-retrying'), 'the file is refused');
   expect(readLog('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
   const { clusterId } = new NodeIdentityStore(join(home, 'node-1')).read() ?? expect.unreachable();
   const keys = deriveAutoJoinKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
   const rootToken = deriveInitialRootToken({ nodes: [], keys }, clusterId).revealText();
   expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
-  await until('all nodes are voters', areAllVoters);
+  await waitUntil(areAllVoters, 'all nodes are voters');
   await kill('node-1');
   const namespaces = 'namespaces: { shop: { mounts: { kv: { type: kv } }, secrets: { kv/db: { user: shop } } } }';
   writeFileSync(file, `${cluster}${example}${namespaces}`);
-  await until('the setup finishes', () => names.some((name) => readLog(name).includes('first-start-done')));
+  await waitUntil(() => names.some((name) => readLog(name).includes('first-start-done')), 'the setup finishes');
   expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
   expect(names.map(readLog).join()).not.toContain(rootToken);
   start('node-1');
-  await until('node-1 serves', async () => (await lockstep('node-1', 'status')).code === 0);
+  await waitUntil(async () => (await lockstep('node-1', 'status')).code === 0, 'node-1 serves');
   // A node rejects manual initialization from the moment it starts listening.
   for (const name of names)
     expect((await lockstep(name, 'write', '-force', 'sys/init')).err).toMatch(/initializes itself/);
 });
 
 test('every node serves the declared resources to a declared user', async () => {
-  await until('node-3 serves', async () => (await lockstep('node-3', 'status')).code === 0);
+  await waitUntil(async () => (await lockstep('node-3', 'status')).code === 0, 'node-3 serves');
   const login = await lockstep(
     'node-3',
     'login',
@@ -165,7 +147,7 @@ test('every node serves the declared resources to a declared user', async () => 
     'BEGIN CERTIFICATE',
   );
   expect(await lockstep('node-2', 'drift', '-f', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
-  await until('all nodes are voters', areAllVoters);
+  await waitUntil(areAllVoters, 'all nodes are voters');
 });
 
 async function areAllVoters(): Promise<boolean> {
@@ -186,16 +168,16 @@ test('detects and reverts a manual change', async () => {
 test('a bootstrap node that lost its disk creates no second cluster, and rejoins once its old member is removed', async () => {
   await kill('node-1');
   rmSync(join(home, 'node-1'), { recursive: true });
-  rmSync(join(home, 'node-1.log'));
+  rmSync(join(logs, 'node-1.log'));
   start('node-1');
   const reason =
     /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
-  await until('the node logs why it is waiting', () => reason.test(readLog('node-1')));
-  await until('it is removed', async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0);
-  await until(
-    'it serves',
+  await waitUntil(() => reason.test(readLog('node-1')), 'the node logs why it is waiting');
+  await waitUntil(async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0, 'it is removed');
+  await waitUntil(
     async () =>
       existsSync(join(home, 'node-1', 'identity', 'ca.pem')) && (await lockstep('node-1', 'status')).code === 0,
+    'it serves',
   );
   expect(readLog('node-1')).not.toMatch(/bootstrapping|cluster-initialized/);
   expect((await lockstep('node-1', 'drift', '-f', file)).out).toBe('Nothing differs.\n');
