@@ -96,6 +96,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     'client',
     'contract/generate-alphanumeric',
+    'contract/cpu-time.fixture',
     'contract/diff-fields',
     'contract/duration',
     'contract/errors',
