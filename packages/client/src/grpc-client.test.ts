@@ -125,10 +125,14 @@ test("preserves the server's error code", async () => {
   });
 });
 
-test('reports that a node has shed a request', async () => {
+test.each([
+  { build: 'a current', subcode: 'overloaded' },
+  { build: 'an older', subcode: undefined },
+])('reports that a node of $build build has shed a request', async ({ subcode }) => {
   const address = await startServer((_call, reply) => {
     const metadata = new Metadata();
-    metadata.set('grpc-status-details-bin', encodeStatusDetails('UNAVAILABLE', 'lockstep', undefined, 'overloaded'));
+    metadata.set('grpc-status-details-bin', encodeStatusDetails('UNAVAILABLE', 'lockstep', undefined, subcode));
+    if (subcode === undefined) metadata.set('grpc-retry-pushback-ms', '1000');
     reply({ code: status.UNAVAILABLE, details: 'overloaded', metadata });
   });
   expect(await createClient([address], { attemptsMax: 1 }).request('read', 'x')).toMatchObject({
