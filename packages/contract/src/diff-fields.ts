@@ -31,8 +31,7 @@ export function withLegacyFieldNames(read: JsonObject): JsonObject {
 export function isEquivalent(current: Json | undefined, desired: Json): boolean {
   if (Array.isArray(desired) || Array.isArray(current))
     return JSON.stringify(normalizeList(current)) === JSON.stringify(normalizeList(desired));
-  if (typeof desired === 'object' && desired !== null)
-    return diffFields(isJsonObject(current) ? current : {}, desired as JsonObject).length === 0;
+  if (isJsonObject(desired)) return diffFields(isJsonObject(current) ? current : {}, desired).length === 0;
   if (normalizeText(current) === normalizeText(desired)) return true;
   const [a, b] = [tryParseDuration(current), tryParseDuration(desired)];
   return a !== undefined && a === b;
