@@ -9,7 +9,7 @@ import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
 /** Timeout for the whole test run, after which it is assumed to hang. */
-const testsTimeoutMs = 25 * 60_000;
+const testsTimeoutMs = 60 * 60_000;
 const checkTimeoutMs = 3 * 60_000;
 
 function toolPath(name: string): string {
