@@ -175,7 +175,7 @@ export class RegionCluster implements AsyncDisposable {
   /** Polls the condition. On failure, throws an error with the end of the nodes' logs. */
   async waitUntil(subject: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     await waitUntil(condition, subject).catch((cause: unknown) => {
-      throw new Error(`${cause}\n${this.log.slice(-40).join('\n')}`, { cause });
+      throw new Error(`${String(cause)}\n${this.log.slice(-40).join('\n')}`, { cause });
     });
   }
 
