@@ -1,12 +1,10 @@
 import { get } from 'node:https';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { openTlsSocket } from '../listeners/tls-client.fixture.ts';
 
-const cluster = await TestCluster.create({ nodes: 0 });
-afterAll(() => cluster.close());
-
 test('a node that waits to join honors uninitcode', async () => {
+  await using cluster = await TestCluster.create({ nodes: 0 });
   const node = await cluster.createNode('waiting');
   const getStatus = (query: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
@@ -18,10 +16,10 @@ test('a node that waits to join honors uninitcode', async () => {
   await node.open();
   await node.until('it listens', async () => (await getStatus('')) === 501);
   expect(await getStatus('standbyok=true&sealedcode=204&uninitcode=204')).toBe(204);
-  await node.process.kill();
 });
 
 test('a node is ready only while it has a leader and has caught up', async () => {
+  await using cluster = await TestCluster.create({ nodes: 0 });
   const first = await cluster.bootstrap('node-1');
   const second = await cluster.createNode('node-2');
   const getStatus = async (query: string): Promise<number> => (await second.call('GET', `sys/health?${query}`)).status;

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '../../support/cluster/ports.ts';
 import { describeStartFailure } from '@lockstep/server/node/start-failure';
+import { waitTimeoutMs } from '../../support/wait.ts';
 
 const createSystemError = (code: string): Error =>
   Object.assign(new Error(`${code}: it says so, write`), { code, syscall: 'write' });
@@ -75,7 +76,7 @@ describe('startup on a full disk', () => {
     const ignoreSignal = `data:text/javascript,process.on('SIGXFSZ', () => undefined)`;
     const main = join(import.meta.dirname, '../../../packages/server/src/main.ts');
     const node = [process.execPath, '--import', ignoreSignal, main, '--config', configFile];
-    const run = spawnSync('prlimit', [`--fsize=${bytes}`, ...node], { encoding: 'utf8', timeout: 20_000 });
+    const run = spawnSync('prlimit', [`--fsize=${bytes}`, ...node], { encoding: 'utf8', timeout: waitTimeoutMs });
     expect(run.stderr).toMatch(/^lockstep: .*the disk is full or failing: /m);
     expect(run.status).toBe(74);
   });
