@@ -25,7 +25,7 @@ interface Rpc {
 }
 
 const descriptors = loadDescriptors();
-const protos = loadProtos(descriptors);
+const protos = loadProtos();
 const rpcs = Object.entries(rpcTable).flatMap(([service, routes]) =>
   listMethods(descriptors, service).flatMap((method): readonly Rpc[] => {
     const route = routes[method.name];

@@ -239,7 +239,7 @@ test("every route treats another namespace's ids like unknown ids, and changes n
 test('every RPC does the same', async () => {
   const before = await captureVictimState();
   const descriptors = loadDescriptors();
-  const protos = loadProtos(descriptors);
+  const protos = loadProtos();
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
   const client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   const send = (service: string, method: string, message: object, namespace = 'a'): Promise<string> => {

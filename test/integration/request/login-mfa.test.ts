@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
 import { pendingLoginsPerEntityMax, pendingLoginTtlMs } from '@lockstep/auth/identity/mfa/limits';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { getServiceDefinition, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
+import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   computePasscode,
@@ -299,7 +299,7 @@ test('typed gRPC logins return the requirement, and accept passcodes in Validate
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
   const client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   onTestFinished(() => client.close());
-  const service = getServiceDefinition(loadProtos(loadDescriptors()), 'lockstep.auth.v1.LoginService');
+  const service = getServiceDefinition(loadProtos(), 'lockstep.auth.v1.LoginService');
   const call = (name: string, message: Fields, passcodes: readonly string[] = []): Promise<unknown> => {
     const { path, requestSerialize, responseDeserialize } = service[name]!;
     const metadata = new Metadata();

@@ -124,7 +124,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     onFault: options.onFault,
   };
   const descriptors = loadDescriptors();
-  const protos = loadProtos(descriptors);
+  const protos = loadProtos();
   for (const name of Object.keys(rpcTable)) {
     const handlers = listMethods(descriptors, name).map((method) => [method.name, createHandler(listener, method)]);
     server.addService(withStrictDecoding(getServiceDefinition(protos, name)), Object.fromEntries(handlers));

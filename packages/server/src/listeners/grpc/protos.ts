@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { createFileRegistry, type DescMethod, type FileRegistry, fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { type AnyDefinition, loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/proto-loader';
+import { computeOnce } from './compute-once.ts';
 
 const protosFolder = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
 
@@ -16,18 +17,18 @@ export function readDescriptorSet(): Buffer {
  * Loads the API's protobuf descriptors. The descriptors that proto-loader generates are not used, because they omit
  * whether a field is `optional`, and other protobuf implementations reject them.
  */
-export function loadDescriptors(): FileRegistry {
-  return createFileRegistry(fromBinary(FileDescriptorSetSchema, readDescriptorSet()));
-}
+export const loadDescriptors: () => FileRegistry = computeOnce(() =>
+  createFileRegistry(fromBinary(FileDescriptorSetSchema, readDescriptorSet())),
+);
 
 /**
  * Loads the codecs of the API. Field names keep their case, and unset fields stay absent so that the route's defaults
  * apply.
  */
-export function loadProtos(descriptors: FileRegistry = loadDescriptors()): PackageDefinition {
-  const files = [...descriptors.files].filter((file) => file.services.length > 0).map((file) => file.proto.name);
+export const loadProtos: () => PackageDefinition = computeOnce(() => {
+  const files = [...loadDescriptors().files].filter((file) => file.services.length > 0).map((file) => file.proto.name);
   return loadSync(files, { includeDirs: [protosFolder], keepCase: true, longs: Number, enums: String });
-}
+});
 
 export function getServiceDefinition(protos: PackageDefinition, name: string): ServiceDefinition {
   const found = protos[name];

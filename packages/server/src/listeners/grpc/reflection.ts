@@ -17,6 +17,7 @@ import {
   reflectionStreamsPerNetworkMax,
 } from '../limits.ts';
 import { getThreadShare, type PortSharing } from '../port-sharing.ts';
+import { computeOnce } from './compute-once.ts';
 import type { GrpcClientOriginResolver } from './grpc-request.ts';
 import { readDescriptorSet } from './protos.ts';
 
@@ -31,18 +32,22 @@ interface ReflectionContext extends PortSharing {
 /** google.protobuf.FileDescriptorSet, with its files left encoded. */
 const fileDescriptorSet = message({ file: repeatedBytes(1) });
 
-/**
- * Adds gRPC server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every
- * cluster. The streams are rate-limited, because a request of a few bytes returns a whole file.
- */
-export function addReflectionService(server: Server, listener: ReflectionContext): void {
+const loadReflectionService = computeOnce(() => {
   const fileDescriptorProtos = fileDescriptorSet.decode(readDescriptorSet()).file.map((file) => Buffer.from(file));
   // The other properties are placeholders, because the reflection library reads only `fileDescriptorProtos`.
   const api: PackageDefinition = {
     api: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
   };
+  return new ReflectionService(api);
+});
+
+/**
+ * Adds gRPC server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every
+ * cluster. The streams are rate-limited, because a request of a few bytes returns a whole file.
+ */
+export function addReflectionService(server: Server, listener: ReflectionContext): void {
   const limiter = new ReflectionLimiter(listener);
-  new ReflectionService(api).addToServer({
+  loadReflectionService().addToServer({
     addService: (service, { ServerReflectionInfo: serve }) =>
       server.addService(withRequestSizeLimit(service), {
         ServerReflectionInfo: (call: Call) => limiter.serve(call, serve as Handler),
