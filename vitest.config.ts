@@ -4,14 +4,14 @@ import { defineConfig } from 'vitest/config';
 import { listSuiteTestFiles, suiteFolders } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const gateSuites = ['unit', 'integration', 'cluster'];
+const sharingSuites = ['unit', 'integration', 'cluster', 'procedures'];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
-const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...gateSuites, ...serialSuites].includes(suite));
+const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...sharingSuites, ...serialSuites].includes(suite));
 
 /** Files share a worker, which then loads the server once, unless they change the state of the process. */
 const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|setFlagsFromString|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
-const { shared = [], isolated = [] } = Object.groupBy(listSuiteTestFiles(gateSuites), (file) =>
+const { shared = [], isolated = [] } = Object.groupBy(listSuiteTestFiles(sharingSuites), (file) =>
   changesProcess.test(readFileSync(join(import.meta.dirname, file), 'utf8')) ? 'isolated' : 'shared',
 );
 

@@ -16,7 +16,8 @@ function suiteTask(suites: readonly string[], summary: string): Task {
 
 /** The names that `npm run test:system` accepts. */
 export const systemTests: Tasks = {
-  cluster: suiteTask(['cluster'], 'Test membership, failover, recovery and restore with node processes'),
+  cluster: suiteTask(['cluster'], 'Test failover, leases, seals and request workers with node processes'),
+  procedures: suiteTask(['procedures'], 'Test joining, restore, recovery and upgrade with node processes'),
   external: suiteTask(['external'], 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs'),
   docs: suiteTask(['docs'], 'Run the commands in the documentation'),
   clock: suiteTask(['clock'], 'Run nodes under random clock steps, restarts and restores'),

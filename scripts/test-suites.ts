@@ -10,8 +10,10 @@ import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
 export const suiteFolders: { readonly [suite: string]: readonly string[] } = {
   unit: ['test/simulator/scenarios'],
   integration: ['test/integration'],
-  // Slow tests: most start, kill or restore several nodes.
+  // Tests that start several node processes.
   cluster: [],
+  // An operator's procedures, such as a restore or an upgrade. They start node processes many times.
+  procedures: [],
   // Tests that need root, or programs or data that npm does not install.
   external: [],
   mysql: [],
@@ -28,6 +30,9 @@ export const suiteFolders: { readonly [suite: string]: readonly string[] } = {
   regions: ['test/regions'],
   'region-drill': [],
 };
+
+/** The suites that `npm test` runs. */
+export const defaultSuites: readonly string[] = ['unit', 'integration'];
 
 const isRoot = process.getuid?.() === 0;
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runStep, type CommandStep, type StepResult, signalRunningSteps } from './run-step.ts';
-import { allowedSkipCountsByFile, suiteFolders, listSuiteTestFiles } from './test-suites.ts';
+import { allowedSkipCountsByFile, defaultSuites, suiteFolders, listSuiteTestFiles } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -110,7 +110,7 @@ function parseCommandLine(): {
         workers: { type: 'string' },
       },
     });
-    const suites = values.suite ?? ['unit', 'integration'];
+    const suites = values.suite ?? defaultSuites;
     const unknown = suites.find((suite) => !Object.hasOwn(suiteFolders, suite));
     if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"`);
     const paths = positionals.length > 0 ? positionals : listSuiteTestFiles(suites);

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
 import { getWorkspaceMember } from './source-tree.ts';
-import { getTestLogFolder } from './test-suites.ts';
+import { defaultSuites, getTestLogFolder, listSuiteTestFiles, suiteFolders } from './test-suites.ts';
 
 /** Contents of the result file. `skipped` has the name and reason of each skipped test. */
 export interface UnitTestCounts {
@@ -142,13 +142,16 @@ if (resultFile === undefined) {
   console.error('usage: node scripts/unit-tests.ts RESULT-FILE [PATH …]');
   process.exit(2);
 }
+// Unit and integration tests wait about half of the time. The other suites run clusters, whose idle nodes each use a
+// tenth of a core. Two such files on a core leave no time to start a node or to send heartbeats.
+const clusterFiles = listSuiteTestFiles(Object.keys(suiteFolders).filter((suite) => !defaultSuites.includes(suite)));
+const filesPerCore = clusterFiles.some((file) => paths.some((path) => file.includes(path))) ? 1 : 2;
 const vitest = await startVitest('test', paths, {
   run: true,
   watch: false,
   coverage: { enabled: values.coverage },
   reporters: [createReporter(resultFile)],
-  // Tests wait for elections and disks about half of the time. TestCluster limits how many nodes load at once.
-  maxWorkers: 2 * availableParallelism(),
+  maxWorkers: filesPerCore * availableParallelism(),
 });
 await vitest.close();
 if (values.coverage) printCoverageByPackage();
