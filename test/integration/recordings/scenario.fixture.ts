@@ -80,6 +80,8 @@ export class BackwardCompatibilityScenario {
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
       this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 5, fact })) });
     await runLoginScenario((request) => this.#send(request), record);
+    // The restore has paused revocations, which an engine's scenario may need.
+    await this.#write('sys/leases/resume', {});
     this.#engineQueries = await runEngineScenarios((request) => this.#send(request));
     await runNamespaceLimitsScenario((request) => this.#send(request));
     await runLdapScenario((request) => this.#send(request), record);
