@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(async () => await node?.close());
 
-it('the API reference lists every path and field, and the CLI knows which paths need sudo', async () => {
+it('the API reference and the list of sudo paths are current (npm run generate -- api-docs)', async () => {
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
@@ -45,7 +45,7 @@ it('the API reference lists every path and field, and the CLI knows which paths 
   ).toEqual([]);
 });
 
-it('SECURITY.md lists every route that needs no token', async () => {
+it('SECURITY.md lists every route that needs no token (npm run generate -- api-docs)', async () => {
   const file = join(repositoryRoot, 'SECURITY.md');
   const parts = readFileSync(file, 'utf8').split(/^\| mount \| routes \|(?:\n\|.*)*/m);
   expect(parts).toHaveLength(2);

@@ -7,7 +7,7 @@ import { buildProgram } from './program.ts';
 import { createTerminal } from './run-cli.fixture.ts';
 
 // Checks docs/reference/cli.md against the commands. `npm run generate -- cli-docs` regenerates it.
-it('docs/reference/cli.md has the help of every command', async () => {
+it('docs/reference/cli.md has the help of every command (npm run generate -- cli-docs)', async () => {
   const program = await buildProgram([], createTerminal('/nonexistent', {}), () => undefined);
   const groups = [...Map.groupBy(program.commands, (cmd) => cmd.helpGroup().replace(/:$/, ''))];
   const index = groups.map(
