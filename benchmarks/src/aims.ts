@@ -10,8 +10,8 @@ type Aim = { readonly figure: string } & ({ readonly most: number } | { readonly
 
 /** Aims on two cores, by the system test that measures them with `recordFigure`. */
 const aimsByTest: { readonly [name: string]: readonly Aim[] } = {
-  cluster: [
-    { figure: 'memory of a node under hostile requests (MiB)', most: 600 },
+  'cluster running-cluster.cluster.test.ts': [{ figure: 'memory of a node under hostile requests (MiB)', most: 600 }],
+  'procedures disk-corruption.procedures.test.ts': [
     { figure: 'replacement of a leader with a stalled disk (election timeouts)', most: 3 },
   ],
   overload: ['reused', 'growing', 'new'].flatMap((mode) => [
