@@ -1,7 +1,7 @@
 // Runs the static checks, then the unit and integration suites or the given paths. With --suite, runs only tests.
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runStep, type CommandStep, type StepResult, signalRunningSteps } from './run-step.ts';
 import { allowedSkipCountsByFile, defaultSuites, suiteFolders, listSuiteTestFiles } from './test-suites.ts';
@@ -95,7 +95,7 @@ function printSkips(lines: readonly string[]): void {
   }
 }
 
-/** Parses the command line. Exits with code 2 if an option or a suite is unknown. */
+/** Parses the command line. Exits with code 2 if an option, a suite or a path is unknown. */
 function parseCommandLine(): {
   readonly hasChecks: boolean;
   readonly runnerArgs: readonly string[];
@@ -113,6 +113,9 @@ function parseCommandLine(): {
     const suites = values.suite ?? defaultSuites;
     const unknown = suites.find((suite) => !Object.hasOwn(suiteFolders, suite));
     if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"`);
+    const files = listSuiteTestFiles(Object.keys(suiteFolders));
+    const unmatched = positionals.find((path) => !files.some((file) => file.includes(relative('.', path))));
+    if (unmatched !== undefined) throw new Error(`no test file matches "${unmatched}"`);
     const paths = positionals.length > 0 ? positionals : listSuiteTestFiles(suites);
     return {
       hasChecks: values.suite === undefined,
@@ -126,8 +129,8 @@ function parseCommandLine(): {
 }
 
 async function main(): Promise<number> {
-  const { hasChecks, runnerArgs, workers } = parseCommandLine();
   process.chdir(root);
+  const { hasChecks, runnerArgs, workers } = parseCommandLine();
   const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
   // Make the directory world-writable, like /tmp. When the tests run as root, the test databases run as another user.
   chmodSync(temporary, 0o1777);

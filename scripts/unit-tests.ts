@@ -51,7 +51,8 @@ function countModule(module: TestModule): UnitTestCounts {
   let passed = 0;
   let failed = 0;
   const skipped: string[] = [];
-  for (const error of module.errors()) {
+  const isUnfinished = module.state() === 'queued' || module.state() === 'pending';
+  for (const error of isUnfinished ? [{ message: 'did not finish' }] : module.errors()) {
     failed += 1;
     printFailure(file, error);
   }

@@ -68,3 +68,9 @@ test('.ci/install-tools has every tool that a step needs', () => {
 test.each(['nothing', ''])('.ci/run rejects the name "%s"', (name) => {
   expect(spawnSync(ciScript, ['--list', 'full', name]).status).toBe(2);
 });
+
+test('the runner rejects a path that matches no test file, also beside one that does', () => {
+  const args = ['scripts/test.ts', '--suite=unit', 'find-cycle.test.ts', 'missing.test.ts'];
+  const result = spawnSync(process.execPath, args, { cwd: repositoryRoot, encoding: 'utf8' });
+  expect(result).toMatchObject({ status: 2, stderr: expect.stringContaining('"missing.test.ts"') });
+});
