@@ -7,6 +7,7 @@ import { requireApplied } from '@lockstep/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../docs/page-commands.ts';
+import { shortWaitTimeoutMs } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-run-'));
@@ -246,10 +247,11 @@ describe('lockstep run -restart', () => {
     await cluster.write('secret/data/stubborn', { data: { KEY: 'first' } });
     const script = `[ $KEY = first ] && { (trap '' TERM; echo first; idle) & echo $! > stubborn; }; echo $KEY; idle`;
     const options = `-restart -poll-interval 1s -stop-timeout 1s -env secret/stubborn -env DB=${path}`;
-    const { child, ended, waitFor } = run(options, script);
+    const { child, output, ended, waitFor } = run(options, script);
     await waitFor(/first\nfirst\n/);
     await cluster.write('secret/data/stubborn', { data: { KEY: 'second' } });
-    await waitFor(/second/);
+    // With the default poll interval, the restart would follow after a minute.
+    await expect.poll(() => output.out, { timeout: shortWaitTimeoutMs }).toMatch(/second/);
     const pid = readFileSync(join(folder, 'stubborn'), 'utf8').trim();
     const { out: state } = await startProgram('sh', ['-c', `cut -d' ' -f3 /proc/${pid}/stat`]).ended;
     expect(state).toMatch(/^Z?\n?$/);

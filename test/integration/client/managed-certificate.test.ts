@@ -15,6 +15,7 @@ import {
   type TlsOptions,
 } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { shortWaitTimeoutMs } from '../../support/wait.ts';
 import { CredentialRotationFixture } from './rotation.fixture.ts';
 
 let cluster: CredentialRotationFixture;
@@ -261,7 +262,8 @@ test('an SVID serves mutual TLS, and follows the roots of its trust domain', asy
   await cluster.write('spiffe/rotation/taint', {});
   const isReplaced = ({ ca, cert } = svid.tlsOptions()): boolean =>
     ca !== before.ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
-  await expect.poll(() => isReplaced()).toBe(true);
+  // A client that ignored the refresh hint would read the bundle after 30 s.
+  await expect.poll(() => isReplaced(), { timeout: shortWaitTimeoutMs }).toBe(true);
 });
 
 test('replaces an SVID after a taint below a parent, whose root stays', async () => {

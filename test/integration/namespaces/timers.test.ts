@@ -85,7 +85,9 @@ test('a fetch or a check of the parent that finds no change does not rewrite the
   const readFetchTime = () => tenant.read('data.cached_bundle_fetched_at', 'spiffe/federation/other.org');
   const fetchTime = await readFetchTime();
   node.advance(5_000);
-  for (const job of jobs) await expect.poll(() => findJob(tenant, job.key)).not.toEqual(job);
+  // A mount that ignored its refresh hint would check the parent after a minute.
+  for (const job of jobs)
+    await expect.poll(() => findJob(tenant, job.key), { timeout: shortWaitTimeoutMs }).not.toEqual(job);
   expect(jobs.map(readVersion)).toEqual(versions);
   expect(await readFetchTime()).not.toBe(fetchTime);
 });

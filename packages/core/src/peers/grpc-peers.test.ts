@@ -472,7 +472,8 @@ describe('gRPC peers', () => {
       () => a.log.some((event) => event.kind === 'connected') && b.log.some((event) => event.kind === 'connected'),
     );
     silent.begin();
-    await expect.poll(() => [a.disconnected, b.disconnected]).toEqual([[n2], [n1]]);
+    // The default keepalive timeout of grpc-js would close the connection after 20 s.
+    await expect.poll(() => [a.disconnected, b.disconnected], { timeout: 19_000 }).toEqual([[n2], [n1]]);
   });
 
   test('a proposal to a node that can’t be reached is reported as lost; a heartbeat is not', async () => {

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { headerBytesMax, keepAliveTimeoutMs, requestTargetBytesMax, tokenBytesMax } from '../limits.ts';
+import { headerBytesMax, requestTargetBytesMax, tokenBytesMax } from '../limits.ts';
 import { type HttpListener, startHttpListener } from './http-server.ts';
 
 let listener: HttpListener;
@@ -41,8 +41,8 @@ function exchange(...packets: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(listener.port, '127.0.0.1');
     socket.setNoDelay(true);
-    // Fail before the keep-alive timeout closes the connection.
-    socket.setTimeout(keepAliveTimeoutMs / 2, () => socket.destroy(new Error('the server kept the connection open')));
+    // Fail before a default timer, of 30 s or more, closes the connection.
+    socket.setTimeout(20_000, () => socket.destroy(new Error('the server kept the connection open')));
     let received = '';
     socket.on('data', (chunk) => (received += chunk.toString('latin1')));
     socket.on('close', () => resolve(received));
