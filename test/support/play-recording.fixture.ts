@@ -26,6 +26,8 @@ export async function playRecording(
   options: {
     readonly directory: string;
     readonly from: LogReplayStartPoint;
+    /** The last entry to replay. Defaults to the end of the log. */
+    readonly lastIndex?: LogIndex;
     /** Overrides the recorded membership. */
     readonly membership?: Membership;
     readonly diskBudget?: DiskBudget;
@@ -34,7 +36,7 @@ export async function playRecording(
   },
 ): Promise<RecordReplayNode> {
   const { clusterId, staticKey, endMs, snapshot } = readRecording(folder);
-  const entries = readRecordedLogEntries(folder);
+  const entries = readRecordedLogEntries(folder).filter(({ index }) => index <= (options.lastIndex ?? index));
   const [first, last] = [entries.at(0), entries.at(-1)];
   if (first === undefined || last === undefined) throw new Error('the recording is empty');
   const membership = options.membership ?? snapshot.membership;

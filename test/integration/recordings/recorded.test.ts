@@ -85,6 +85,15 @@ describe.each(names)('recording %s', (name) => {
     await expectRecordedResponses(node, folder);
   });
 
+  // A restore follows the snapshot and replaces the state, so the final digest does not depend on the earlier facts.
+  it('reproduces the snapshot when replayed up to its index', async () => {
+    const { snapshot, snapshotDigest } = readRecording(folder);
+    const directory = newFolder();
+    const node = await playRecording(folder, { directory, from: 'the first entry', lastIndex: snapshot.index });
+    nodes.push(node);
+    expect(await computeStateDigest(node.state, folder, directory)).toBe(snapshotDigest);
+  });
+
   it('has a snapshot that matches the recorded digest', async () => {
     const { snapshot, snapshotDigest } = readRecording(folder);
     expect(await computeSnapshotDigest(getRecordedSnapshotPath(folder), snapshot.id, readStaticKey(folder))).toBe(
