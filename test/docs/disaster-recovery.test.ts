@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { promisify } from 'node:util';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { reserveNodePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -42,7 +41,7 @@ async function createCluster(name: string, resources: string) {
   mkdirSync(folder);
   writeFileSync(join(folder, 'secret'), randomBytes(32).toString('base64'), { mode: 0o600 });
   writeFileSync(join(folder, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
-  const nodes = (await pickPorts(4, nextBasePort())).map((ports, at) => {
+  const nodes = (await reserveNodePorts(4)).map((ports, at) => {
     const [http, grpc, peer] = [ports.http, ports.grpc, ports.peer].map((port) => ({ address: `127.0.0.1:${port}` }));
     return { http, grpc, peer, data_dir: `node-${at + 1}`, audit: [{ type: 'file', path: `node-${at + 1}.audit` }] };
   });

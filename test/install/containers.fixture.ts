@@ -6,8 +6,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { parse, parseAllDocuments } from 'yaml';
 
 interface Container {
@@ -19,7 +18,7 @@ interface Container {
   readonly probes: { readonly [name: string]: string };
 }
 
-const [ports] = await pickPorts(1, nextBasePort());
+const ports = await reservePorts();
 const getAddress = (name: string): string => `127.0.77.1${name.at(-1)}`;
 const shellQuote = (words: readonly string[]): string =>
   words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
@@ -27,7 +26,7 @@ const shellQuote = (words: readonly string[]): string =>
 function rewriteAddresses(name: string, content: string): string {
   return content
     .replaceAll(/0\.0\.0\.0|127\.0\.0\.1/g, getAddress(name))
-    .replaceAll(/:820([012])\b/g, (_all, last) => `:${[ports?.http, ports?.peer, ports?.grpc][Number(last)]}`);
+    .replaceAll(/:820([012])\b/g, (_all, last) => `:${[ports.http, ports.peer, ports.grpc][Number(last)]}`);
 }
 
 function write(name: string, file: string, content: string): string {

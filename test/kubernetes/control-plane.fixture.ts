@@ -7,8 +7,7 @@ import { request } from 'node:https';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { isObject } from '@lockstep/contract/fields';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { registerExitCleanup } from '../support/exit-cleanup.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { pause } from '../support/wait.ts';
@@ -36,11 +35,11 @@ export async function startControlPlane({
 } = {}): Promise<ControlPlane | undefined> {
   const programs = ['etcd', 'kube-apiserver', ...(controllers.length > 0 ? ['kube-controller-manager'] : [])];
   if (programs.some((program) => spawnSync(program, ['--version']).status !== 0)) return undefined;
-  const [ports] = await pickPorts(1, nextBasePort());
-  const plane = new ControlPlane(`https://127.0.0.1:${ports?.http}`);
+  const ports = await reservePorts();
+  const plane = new ControlPlane(`https://127.0.0.1:${ports.http}`);
   try {
-    const etcdUrl = `http://127.0.0.1:${ports?.grpc}`;
-    startEtcd(plane, etcdUrl, `http://127.0.0.1:${ports?.peer}`);
+    const etcdUrl = `http://127.0.0.1:${ports.grpc}`;
+    startEtcd(plane, etcdUrl, `http://127.0.0.1:${ports.peer}`);
     writeCredentials(plane);
     startApiServer(plane, etcdUrl);
     await plane.waitFor('the API server', () => plane.request('GET', '/readyz').then(Boolean, () => false));

@@ -7,8 +7,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client, ClientOptions, JsonObject } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { reserveNodePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { docCommandEnv } from '../docs/page-commands.ts';
 import { startNodeControlServer } from '../docs/node-control-server.ts';
@@ -244,7 +243,7 @@ async function listMachines(sizes: NonNullable<RegionClusterOptions['sizes']>): 
   const names = Object.entries(sizes).flatMap(([region, size]) =>
     Array.from({ length: size }, (_, at) => ({ name: `${region}-${at + 1}`, region })),
   );
-  return (await pickPorts(names.length, nextBasePort())).map((ports, at) => {
+  return (await reserveNodePorts(names.length)).map((ports, at) => {
     const host = `127.0.0.${11 + at}`;
     return { name: '', region: '', ...names[at], source: host, host, ports };
   });

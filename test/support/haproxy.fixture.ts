@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from './cluster/ports.ts';
+import { reservePorts } from './cluster/ports.ts';
 import { parse } from 'yaml';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { registerExitCleanup } from './exit-cleanup.ts';
@@ -40,8 +39,8 @@ export const haproxyProgram: string | undefined = ['haproxy', '/usr/sbin/haproxy
 /** Runs HAProxy on loopback with the documented configuration, and waits until it accepts connections. */
 export async function startHaproxy(options: HaproxyOptions): Promise<ListenerAddresses & AsyncDisposable> {
   const { mode, directory, nodes, editConfig = String } = options;
-  const [ports] = await pickPorts(1, nextBasePort());
-  if (haproxyProgram === undefined || ports === undefined) throw new Error('HAProxy or a free port is missing');
+  const ports = await reservePorts();
+  if (haproxyProgram === undefined) throw new Error('HAProxy is missing');
   const addresses = { http: `127.0.0.1:${ports.http}`, grpc: `127.0.0.1:${ports.grpc}` };
   const config = readExample('haproxy', mode)
     .replaceAll('/etc/haproxy', directory)

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from './cluster/ports.ts';
+import { reserveNodePorts } from './cluster/ports.ts';
 import { registerExitCleanup } from './exit-cleanup.ts';
 import { pollUntil } from './wait.ts';
 
@@ -121,7 +120,7 @@ interface NodePlan {
 async function planNodes(home: string, options: ReferenceServerOptions): Promise<readonly NodePlan[]> {
   const { raftNodes, tls = false } = options;
   // A dev server always has a plain listener, so its TLS listener needs a second set of ports.
-  const ports = await pickPorts(raftNodes ?? (tls ? 2 : 1), nextBasePort());
+  const ports = await reserveNodePorts(raftNodes ?? (tls ? 2 : 1));
   const toUrl = (port = 0): string => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`;
   const tlsFiles = { tls_cert_file: join(home, 'tls.pem'), tls_key_file: join(home, 'tls.key') };
   const leader = { leader_api_addr: toUrl(ports[0]?.http), leader_ca_cert_file: tlsFiles.tls_cert_file };

@@ -13,8 +13,7 @@ import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/ap
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../../support/cluster/ports.ts';
+import { reserveNodePorts } from '../../support/cluster/ports.ts';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -35,7 +34,7 @@ const [timeoutMs, pollIntervalMs] = [600_000, 200];
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-one-file-'));
 const caFile = join(folder, 'node-1/identity/ca.pem');
 const password = randomBytes(16).toString('hex');
-const nodes = (await pickPorts(3, nextBasePort())).map((ports, n) => ({
+const nodes = (await reserveNodePorts(3)).map((ports, n) => ({
   name: `node-${n + 1}`,
   address: `https://127.0.0.1:${ports.http}`,
   ports,

@@ -4,8 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../../support/cluster/ports.ts';
+import { reserveNodePorts } from '../../support/cluster/ports.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { startNodeControlServer } from '../../docs/node-control-server.ts';
@@ -56,7 +55,7 @@ export async function startTestInfrastructure(
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await kms.call('POST', 'transit/keys/unseal');
   const transit = { address: kms.http, token: kms.rootToken, key_name: 'unseal', mount_path: 'transit' };
-  const machines = (await pickPorts(machineCount, nextBasePort())).map((ports, index) => {
+  const machines = (await reserveNodePorts(machineCount)).map((ports, index) => {
     const name = `node-${index + 1}`;
     return new Machine({ name, folder: join(directory, name), ports, env });
   });

@@ -11,7 +11,7 @@ const { index } = await takeLock(blockPorts);
 let offset = portsPerNode;
 
 /** Returns the first of `10 * nodeCount` ports that no other test process uses. */
-export function nextBasePort(nodeCount = 6): number {
+export function nextBasePort(nodeCount = 1): number {
   if (offset + nodeCount * portsPerNode > blocks.size) offset = portsPerNode;
   offset += nodeCount * portsPerNode;
   return blocks.firstPort + index * blocks.size + offset - nodeCount * portsPerNode;
@@ -23,9 +23,14 @@ export interface NodePorts {
   readonly peer: number;
 }
 
+/** Returns free ports for `nodeCount` nodes. No other test process uses them. */
+export async function reserveNodePorts(nodeCount: number): Promise<readonly NodePorts[]> {
+  return await pickPorts(nodeCount, nextBasePort(nodeCount));
+}
+
 /** Returns three free ports that no other test process uses. */
 export async function reservePorts(): Promise<NodePorts> {
-  const [ports] = await pickPorts(1, nextBasePort(1));
+  const [ports] = await reserveNodePorts(1);
   if (ports === undefined) throw new Error('no ports were allocated');
   return ports;
 }

@@ -8,8 +8,7 @@ import { pipeline } from 'node:stream';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { Secret } from '@lockstep/contract/secret';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '@lockstep/test/support/cluster/ports';
+import { reserveNodePorts } from '@lockstep/test/support/cluster/ports';
 import { waitUntil } from '@lockstep/test/support/wait';
 import { deriveInitialRootToken } from '@lockstep/server/features/cluster/auto-join/initial-root-token';
 import { deriveAutoJoinKeys } from '@lockstep/server/features/cluster/auto-join/protocol';
@@ -37,7 +36,7 @@ beforeAll(async () => {
   writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
   writeFileSync(join(home, 'seal.key'), randomBytes(32), { mode: 0o600 });
   writeFileSync(join(home, 'secret'), randomBytes(32).toString('base64'));
-  const ports = await pickPorts(names.length, nextBasePort());
+  const ports = await reserveNodePorts(names.length);
   const nodes = names.map((name, at) => {
     const { http, grpc, peer } = ports[at] ?? expect.unreachable();
     addresses.set(name, `https://127.0.0.1:${http}`);
