@@ -7,10 +7,12 @@ import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
 import { docCommandEnv } from '../docs/page-commands.ts';
 import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
+import { pollUntil } from '../support/wait.ts';
 import type { RegionCluster } from './region-cluster.fixture.ts';
 import { lockstepArguments } from './region-node.fixture.ts';
 
 const regions = ['east', 'west'];
+const svidTtlSeconds = 180;
 const secretId = 'a-secret-id-for-this-test';
 const policy = `
 path "spiffe/role/hosts/mint*" { capabilities = ["update"] }
@@ -40,7 +42,7 @@ const setupWrites: { readonly [path: string]: JsonObject } = {
     bundle_refresh_hint: '5s',
     jwt_signing_algorithm: 'ES256',
   },
-  'spiffe/role/hosts': { template: '/{{workload.name}}', allowed_workloads: 'web', ttl: '180s' },
+  'spiffe/role/hosts': { template: '/{{workload.name}}', allowed_workloads: 'web', ttl: svidTtlSeconds },
 };
 
 /** One `lockstep agent` in each region. Checks continuously that each workload's SVID is valid for the other workload. */
@@ -78,7 +80,10 @@ export class Agents implements AsyncDisposable {
   async waitForRenewal(): Promise<void> {
     const read = (region: string): string => readFileSync(this.#locate(region, 'svid.pem'), 'utf8');
     const before = regions.map(read);
-    await this.#cluster.waitUntil('new SVIDs', () => regions.every((region) => !before.includes(read(region))));
+    const isRenewed = (): boolean => regions.every((region) => !before.includes(read(region)));
+    // A renewal is due after about half of the lifetime, which can exceed the deadline of a wait.
+    await pollUntil((svidTtlSeconds * 1_000) / 2, isRenewed, 100);
+    await this.#cluster.waitUntil('new SVIDs', isRenewed);
     this.#check();
   }
 
