@@ -58,13 +58,16 @@ describe('retries', () => {
     expect([keys, outcome]).toEqual([['k', 'k'], { kind: 'unknown', message: 'lost' }]);
   });
 
-  test.each<ErrorCode>(['no-leader', 'sealed', 'unavailable', 'contended'])('%s, at the next address', async (code) => {
-    const { outcome, addresses } = await run('write', [refused(code), refused(code), applied], {
-      idempotencyKeys: 'none',
-    });
-    expect(outcome).toMatchObject({ kind: 'applied', data: 'x' });
-    expect(addresses).toBe('012');
-  });
+  test.each<ErrorCode>(['no-leader', 'not-initialized', 'sealed', 'unavailable', 'contended'])(
+    '%s, at the next address',
+    async (code) => {
+      const { outcome, addresses } = await run('write', [refused(code), refused(code), applied], {
+        idempotencyKeys: 'none',
+      });
+      expect(outcome).toMatchObject({ kind: 'applied', data: 'x' });
+      expect(addresses).toBe('012');
+    },
+  );
 
   test('an address that cannot be reached, even for a write without a key', async () => {
     expect((await run('write', [unreached, applied], { idempotencyKeys: 'none' })).addresses).toBe('01');

@@ -50,7 +50,14 @@ export interface RequestAttemptParams {
 export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;
 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
-export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
+export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set([
+  'no-leader',
+  // A node that is joining returns this code until it has the cluster's state.
+  'not-initialized',
+  'sealed',
+  'unavailable',
+  'contended',
+]);
 
 const readOperations: ReadonlySet<Operation> = new Set(['read', 'list', 'scan']);
 
