@@ -130,7 +130,7 @@ it('passes the tests that list every engine', () => {
   const names = [
     'its map',
     'a README',
-    'every path and field',
+    'sudo paths are current',
     'needs no token',
     'a reviewed rule',
     'every kind of fact',
