@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 import { listSuiteTestFiles, suiteFolders } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const sharingSuites = ['unit', 'integration', 'cluster', 'procedures'];
+const sharingSuites = ['unit', 'integration', 'slow', 'cluster', 'procedures'];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...sharingSuites, ...serialSuites].includes(suite));

@@ -16,6 +16,7 @@ function suiteTask(suites: readonly string[], summary: string): Task {
 
 /** The names that `npm run test:system` accepts. */
 export const systemTests: Tasks = {
+  slow: suiteTask(['slow'], 'Run the integration tests that are too slow for npm test'),
   cluster: suiteTask(['cluster'], 'Test failover, leases, seals and request workers with node processes'),
   procedures: suiteTask(['procedures'], 'Test joining, restore, recovery and upgrade with node processes'),
   external: suiteTask(['external'], 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs'),

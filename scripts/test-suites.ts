@@ -10,6 +10,8 @@ import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
 export const suiteFolders: { readonly [suite: string]: readonly string[] } = {
   unit: ['test/simulator/scenarios'],
   integration: ['test/integration'],
+  // Integration tests that take 20 s or more.
+  slow: [],
   // Tests that start several node processes.
   cluster: [],
   // An operator's procedures, such as a restore or an upgrade. They start node processes many times.

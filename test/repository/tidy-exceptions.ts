@@ -32,12 +32,12 @@ export const tidyExceptions: readonly TidyException[] = [
   })),
   {
     rule: 'mocks',
-    path: 'test/integration/namespaces/deletion.test.ts',
+    path: 'test/integration/namespaces/deletion.slow.test.ts',
     because: 'injects a fault: every commit after the first fails, as if the leader had died',
   },
   {
     rule: 'mocks',
-    path: 'test/integration/namespaces/idle-cost.test.ts',
+    path: 'test/integration/namespaces/idle-cost.slow.test.ts',
     because: 'records the reads of the real state database',
   },
   {
