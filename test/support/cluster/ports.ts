@@ -1,8 +1,11 @@
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { takeLock } from './machine-lock.ts';
 
-/** The blocks end below the ephemeral range, where the kernel could give a restarting node's port to a connection. */
-const blocks = { firstPort: 10_000, count: 44, size: 500 } as const;
+/**
+ * The blocks start above 10080, the highest port that `fetch` and browsers refuse (Fetch Standard, "Port blocking").
+ * They end below the ephemeral range, where the kernel could give a restarting node's port to a connection.
+ */
+const blocks = { firstPort: 10_500, count: 43, size: 500 } as const;
 const portsPerNode = 10;
 
 // This process owns one block until it exits. The block's first port is the lock.
