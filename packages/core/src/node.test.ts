@@ -443,6 +443,20 @@ test('the log is kept until a follower has received the entries after its snapsh
   expect(raft.firstIndex).toBeGreaterThan(raft.lastIndex - 5);
 });
 
+test('the log is kept for an offered snapshot that closes before the next tick', () => {
+  const { nodes, behind } = startWithLaggingFollower();
+  const leader = nodes.get(1);
+  const index = leader.machine.appliedIndex();
+  leader.machine.onTake = (take) => {
+    nodes.partitioned.add(behind.id);
+    take();
+    leader.machine.hasReaderStalled = () => true;
+  };
+  nodes.time.pass(500);
+  writeAndCompact(nodes, 500);
+  expect(leader.node.status()).toMatchObject({ snapshotsTaken: 1, raft: { firstIndex: index + 1 } });
+});
+
 test('the log is released if a follower fails during a snapshot transfer, and kept again when it returns', () => {
   const { nodes, behind } = startWithLaggingFollower({ timings: { snapshotOfferMs: 200, snapshotHoldMs: 1_500 } });
   const leader = nodes.get(1);

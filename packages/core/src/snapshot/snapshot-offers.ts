@@ -103,6 +103,8 @@ export class FollowerSnapshotProvider {
   #offer(to: NodeId, meta: SnapshotMeta): void {
     const { clock, timings, core } = this.#options;
     this.#offers.set(to, { index: meta.index, retryAtMs: clock.nowMs() + timings.snapshotOfferMs });
+    // A reused snapshot can close before `expire` sees it.
+    this.#holds.set(to, { index: meta.index, untilMs: clock.nowMs() + timings.snapshotHoldMs });
     core.snapshotOffered(to, meta);
   }
 }
