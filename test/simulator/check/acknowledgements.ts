@@ -38,10 +38,12 @@ export function assertAcknowledgedEntryIsDurable(
   );
   if (durable.term > term) {
     // The node has already persisted a later term, whose leader may have overwritten the entry. Require only that the
-    // entry was durable at some point.
+    // entry was durable at some point, or that a later leader's entry is. An entry can be replaced before its first
+    // write. The later leader then lacks it, so it can never commit (Raft paper, section 5.4.3).
+    const hasLaterEntry = (durable.termAt(durable.lastIndex) ?? 0) > term;
     assertInvariant(
       '10 an entry is durable before it is acknowledged',
-      leaderTerm === undefined || wasEntryEverDurable(node, index, leaderTerm),
+      leaderTerm === undefined || hasLaterEntry || wasEntryEverDurable(node, index, leaderTerm),
       () => `node ${id} acknowledged ${index} (term ${leaderTerm}) in term ${term}, and never had it on its disk`,
     );
     return;

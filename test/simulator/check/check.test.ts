@@ -87,6 +87,13 @@ describe('acknowledgement check', () => {
     expect(() => assertAcknowledgedEntryIsDurable(view, appendReply(2, 2), 2)).toThrow('never had it on its disk');
   });
 
+  test('passes for an entry that was replaced before its first write, once the replacement is durable', () => {
+    const write = { hardState: inTerm(3), entries: [entry(3, 1)] };
+    expect(() => assertAcknowledgedEntryIsDurable(node({ write, isSynced: true }), appendReply(2, 2), 2)).not.toThrow();
+    const early = node({ write: { hardState: inTerm(3) }, isSynced: true }, { write, isSynced: false });
+    expect(() => assertAcknowledgedEntryIsDurable(early, appendReply(2, 2), 2)).toThrow('never had it on its disk');
+  });
+
   test('passes if a later leader replaced the durable entry on disk or in memory', () => {
     const replaced = { hardState: inTerm(2), truncateFrom: LogIndex(2), entries: [entry(2, 2)] };
     const gone = node({ write: first, isSynced: true }, { write: replaced, isSynced: true });
