@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { aimsBenchmark } from './aims.ts';
+import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { layersBenchmark } from './layers/bench-layers.ts';
 import { benchLeases } from './leases/bench-leases.ts';
@@ -31,6 +32,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
   ...scaleBenchmarks,
   aims: aimsBenchmark,
+  cost: costBenchmark,
   fleet: fleetBenchmark,
   layers: layersBenchmark,
   leases: {

@@ -8,6 +8,18 @@ export function readCpuSeconds(pid: number): number | undefined {
   return readStatSeconds(`/proc/${pid}/stat`);
 }
 
+/**
+ * Returns the CPU time of a process's current threads, which the scheduler counts in nanoseconds (Linux,
+ * Documentation/scheduler/sched-stats.rst). Throws if it is unavailable.
+ */
+export function readPreciseCpuSeconds(pid: number): number {
+  let nanoseconds = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`))
+    nanoseconds += Number.parseInt(readIfPresent(`/proc/${pid}/task/${thread}/schedstat`) ?? '0', 10);
+  if (nanoseconds === 0) throw new Error('this kernel does not report CPU time in /proc/PID/task/TID/schedstat');
+  return nanoseconds / 1e9;
+}
+
 /** Name of V8's sampling thread, which exists only during profiling. */
 const profilerThreadName = 'v8:ProfEvntProc';
 
@@ -34,13 +46,17 @@ function listEntries(folder: string): readonly string[] {
   }
 }
 
-function readStatSeconds(file: string): number | undefined {
-  let stat: string;
+function readIfPresent(file: string): string | undefined {
   try {
-    stat = readFileSync(file, 'utf8');
+    return readFileSync(file, 'utf8');
   } catch {
     return undefined;
   }
+}
+
+function readStatSeconds(file: string): number | undefined {
+  const stat = readIfPresent(file);
+  if (stat === undefined) return undefined;
   // The second field, the command name, may contain spaces, so parse from its closing parenthesis (see proc(5)).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;

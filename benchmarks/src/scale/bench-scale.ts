@@ -38,7 +38,11 @@ export async function benchScale({ seconds, directory, ...contents }: ScaleOptio
     const fill = await fillOnce(full, join(kept, 'filled.json'), contents, report);
     const empty = await start('empty', folder.path);
     const getLoad = () => ({ connections: 64, transport: 'http' }) as const;
-    const compared = await compareClusters([full, empty], { scenarios, seconds, rounds, getLoad }, report);
+    const compared = await compareClusters(
+      [full, empty],
+      { scenarios, seconds, rounds, warmUpSeconds: 5, getLoad },
+      report,
+    );
     return {
       bench: 'scale',
       machine: describeMachine(),

@@ -17,11 +17,10 @@ export interface ClusterComparisonOptions {
   /** Measurement time per cluster and round. */
   readonly seconds: number;
   readonly rounds: number;
-  /** The system to compare with: an OpenBao executable, or Lockstep with other Node.js arguments or another `main.ts`. */
-  readonly other:
-    | { readonly bao: string }
-    | { readonly nodeArguments: readonly string[] }
-    | { readonly program: string };
+  /** Time under load of each cluster before each scenario. */
+  readonly warmUpSeconds: number;
+  /** OpenBao's program. */
+  readonly bao: string;
 }
 
 type ComparedCluster = Omit<RunningBenchmarkCluster, 'killLeader'>;
@@ -37,12 +36,8 @@ export async function runClusterComparison(
   const targets: ComparedCluster[] = [];
   try {
     targets.push(await startLockstep({ nodes: options.nodes }));
-    targets.push(await startOther(options, report));
-    const compared = await compareClusters(
-      targets,
-      { ...options, ...('bao' in options.other ? { getOtherScenario: getOpenBaoScenario } : {}) },
-      report,
-    );
+    targets.push(await startOpenBao(options, report));
+    const compared = await compareClusters(targets, { ...options, getOtherScenario: getOpenBaoScenario }, report);
     const { nodes, seconds, rounds, getLoad } = options;
     return {
       result: {
@@ -50,6 +45,7 @@ export async function runClusterComparison(
         nodes,
         seconds,
         rounds,
+        warm_up_seconds: options.warmUpSeconds,
         machine: describeMachine(),
         scenarios: Object.fromEntries(
           compared.map(({ scenario, figures }) => [scenario, { ...getLoad(scenario), ...figures }]),
@@ -64,7 +60,7 @@ export async function runClusterComparison(
   }
 }
 
-type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'rounds' | 'getLoad'> & {
+type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'rounds' | 'warmUpSeconds' | 'getLoad'> & {
   /** Returns the scenario that the second cluster runs. Defaults to that of the first. */
   readonly getOtherScenario?: (scenario: Scenario) => Scenario;
 };
@@ -98,15 +94,10 @@ export async function compareClusters(
   return compared;
 }
 
-async function startOther(options: ClusterComparisonOptions, report: Report): Promise<ComparedCluster> {
-  const { other } = options;
-  if ('bao' in other) {
-    report(`starting ${options.nodes} nodes of OpenBao`);
-    const bao = await startReferenceServer({ program: other.bao, raftNodes: options.nodes, tls: true, audit: true });
-    return { name: 'OpenBao', addresses: bao.addresses, ca: bao.ca, token: bao.rootToken, stop: bao.close };
-  }
-  const name = 'program' in other ? 'other checkout' : other.nodeArguments.join(' ');
-  return { ...(await startLockstep({ nodes: options.nodes, ...other })), name };
+async function startOpenBao(options: ClusterComparisonOptions, report: Report): Promise<ComparedCluster> {
+  report(`starting ${options.nodes} nodes of OpenBao`);
+  const bao = await startReferenceServer({ program: options.bao, raftNodes: options.nodes, tls: true, audit: true });
+  return { name: 'OpenBao', addresses: bao.addresses, ca: bao.ca, token: bao.rootToken, stop: bao.close };
 }
 
 export interface Comparison {
@@ -116,18 +107,15 @@ export interface Comparison {
   readonly results: readonly (readonly LoadResult[])[];
 }
 
-/** Warm-up time per cluster. It can be short, because the repeated measurement rounds also warm up the cluster. */
-const warmUpMs = 5_000;
-
 async function compare(
   scenario: Scenario,
   { targets, clients }: { readonly targets: readonly ComparedCluster[]; readonly clients: readonly LoadClientPool[] },
-  { seconds, rounds, report }: RoundOptions & { readonly report: Report },
+  { seconds, rounds, warmUpSeconds, report }: RoundOptions & { readonly report: Report },
 ): Promise<Comparison> {
   const results: LoadResult[][] = targets.map(() => []);
   const names = targets.map((target) => target.name);
   try {
-    for (const each of clients) await each.run(warmUpMs);
+    for (const each of clients) await each.run(warmUpSeconds * 1000);
     for (let round = 1; round <= rounds; round++)
       for (const [at, each] of clients.entries()) {
         const result = await each.run(seconds * 1000);

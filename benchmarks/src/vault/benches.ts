@@ -1,5 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Benchmark } from '../benches.ts';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { type ClusterComparisonOptions, runClusterComparison } from './bench-against.ts';
@@ -58,18 +57,17 @@ const scenarioBench: Benchmark = {
 export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   ...Object.fromEntries(scenarios.map((scenario) => [scenario, scenarioBench])),
   against: {
-    usage: `  against     alternate the same load between Lockstep and another cluster, and report ratios
-    bao               OpenBao, with equal settings: TLS, audit file, raft storage, a policy. --bao FILE names its program.
-                      For spiffe-mint*, OpenBao runs pki-sign-no-store, and certificates are compared
-    options           Lockstep with other options for Node: --node-options "--max-semi-space-size=64"
-    checkout          Lockstep from another checkout, in which \`npm run setup\` has run: --dir FOLDER
+    usage: `  against bao alternate the same load between Lockstep and OpenBao, and report ratios. Both have TLS, an audit file, Raft storage
+              and a policy. For spiffe-mint*, OpenBao runs pki-sign-no-store, and certificates are compared
+    --bao FILE        OpenBao's program (default: bao)
+    --warm-up 15      seconds of load on each cluster before each scenario
     --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round
     --rounds 3        number of rounds; medians are reported
     --connections, --rate, --transport, --nodes, --html as above
 `,
-    options: [...commonOptions, 'scenarios', 'bao', 'node-options', 'dir'],
-    positionals: ['bao', 'options', 'checkout'],
+    options: [...commonOptions, 'scenarios', 'bao', 'warm-up'],
+    positionals: ['bao'],
     run: (args, report) => runAgainst(args, report),
   },
 };
@@ -140,33 +138,13 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
     seconds: args.count('seconds', 5, secondsMax),
     rounds: args.count('rounds', 3, roundsMax),
     scenarios: parseScenarios(args),
-    other: parseComparisonTarget(args),
+    warmUpSeconds: args.count('warm-up', 15, secondsMax),
+    bao: args.text('bao', 'bao'),
   };
   // Parse the load options now, so that a usage error is reported before the clusters start.
   const { transport } = options.getLoad('mixed');
-  requireSupportedTransport(transport, options.scenarios);
-  if ('bao' in options.other && transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
+  if (transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runClusterComparison(options, report));
-}
-
-function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['other'] {
-  const kind = args.oneOf('word', ['bao', 'options', 'checkout']);
-  switch (kind) {
-    case 'bao':
-      return { bao: args.text('bao', 'bao') };
-    case 'options': {
-      if (!args.has('node-options'))
-        throw new UsageError('missing option, for example --node-options "--max-semi-space-size=64"');
-      return { nodeArguments: args.text('node-options', '').split(' ') };
-    }
-    case 'checkout': {
-      const program = resolve(args.text('dir', ''), 'packages/server/src/main.ts');
-      if (!args.has('dir') || !existsSync(program)) throw new UsageError('--dir must name a checkout of Lockstep');
-      return { program };
-    }
-    default:
-      return kind satisfies never;
-  }
 }
 
 export function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {

@@ -1,8 +1,7 @@
 // npm run test:system -- upgrade: a cluster of the previous build is upgraded, downgraded, killed and restored under load.
-import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { installRevision } from '../../support/install-revision.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { restoreAcrossBuilds } from './restore-across-builds.ts';
 import { runUpgrade } from './run-upgrade.ts';
@@ -13,20 +12,10 @@ import { transferSnapshots } from './transfer-snapshots.ts';
  * raised.
  */
 const previousRevision = '827e6a6bb5bed507a86c9ab9264dcff7ca33e711';
-const root = join(import.meta.dirname, '..', '..', '..');
 const usage = `usage: npm run test:system -- upgrade [--from REVISION]
 
   --from REVISION   the commit or tag to upgrade from (default ${previousRevision.slice(0, 7)}); its fact version must be lower than this build's
 `;
-
-/** Unpacks and installs a revision of this repository. Returns the file that starts its server. */
-function installBuild(revision: string, folder: string): string {
-  mkdirSync(folder);
-  execFileSync('git', ['archive', '--output', `${folder}.tar`, revision], { cwd: root });
-  execFileSync('tar', ['-xf', `${folder}.tar`, '-C', folder]);
-  execFileSync(process.execPath, ['scripts/setup.mjs'], { cwd: folder, stdio: 'pipe' });
-  return join(folder, 'packages', 'server', 'src', 'main.ts');
-}
 
 function readRevision(): string {
   try {
@@ -45,7 +34,7 @@ const folder = createTemporaryFolder('lockstep-upgrade-');
 const report = (line: string): void => console.log(`[${(performance.now() / 1000).toFixed(1).padStart(5)} s] ${line}`);
 try {
   report(`installing ${revision}`);
-  const oldProgram = installBuild(revision, join(folder.path, 'old'));
+  const oldProgram = installRevision(revision, join(folder.path, 'old'));
   await transferSnapshots(oldProgram, report);
   await runUpgrade({ oldProgram, directory: join(folder.path, 'cluster'), report });
   await restoreAcrossBuilds({ oldProgram, directory: join(folder.path, 'restores'), report });
