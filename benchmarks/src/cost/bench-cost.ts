@@ -12,11 +12,11 @@ import { withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import { parseScenarios } from '../vault/benches.ts';
 import { LoadClientPool } from '../vault/clients.ts';
 import { getDefaultLoad, type RequestFactory, type Scenario } from '../vault/scenarios.ts';
-import { compareCost, type CostComparison, type CostSubject } from './compare-cost.ts';
+import { compareCost, type CostComparison, type CostSubject, pairsPerSample } from './compare-cost.ts';
 import { type MedianInterval, samplesMax, samplesMin } from './median-interval.ts';
 
 /** The commit that `.ci/run full` compares with. Advance it after a gain, or to accept a loss. */
-const baselineRevision = '270b9107';
+const baselineRevision = '270b91077a541f97165af65a16e855db225e17a1';
 const burstMs = 500;
 /** Reads come first, so that the compactions after writes are not charged to them. */
 const defaultScenarios: readonly Scenario[] = [
@@ -51,7 +51,10 @@ export const costBenchmark: Benchmark = {
 async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
   const scenarios = args.has('scenarios') ? parseScenarios(args) : defaultScenarios;
   const pairs = args.count('pairs', 40, samplesMax);
-  if (pairs < samplesMin) throw new UsageError(`--pairs must be at least ${samplesMin}`);
+  if (pairs < samplesMin * pairsPerSample || pairs % pairsPerSample !== 0)
+    throw new UsageError(
+      `--pairs must be a multiple of ${pairsPerSample}, and at least ${samplesMin * pairsPerSample}`,
+    );
   const warmUpSeconds = args.count('warm-up', 15, 600);
   const size = { nodes: args.count('nodes', 1, 9), workers: args.has('workers') ? args.count('workers', 1, 16) : 0 };
   const nodeArguments = args.text('node-options', '').split(' ').filter(Boolean);

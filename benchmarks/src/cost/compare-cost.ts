@@ -18,10 +18,12 @@ export interface CostComparison {
 }
 
 const cpuRatioMax = 1.05;
+/** Pairs of bursts in one sample. A median of single bursts would ignore periodic work, such as major collections. */
+export const pairsPerSample = 4;
 
 /**
  * Alternates bursts between two subjects in the order ABBA, which cancels a drift in the machine's speed. A subject's
- * CPU time is read before and after the whole pair, so work that it defers until after its burst still counts.
+ * CPU time is read before and after the whole sample, so work that it defers until after its burst still counts.
  */
 export async function compareCost(one: CostSubject, other: CostSubject, pairs: number): Promise<CostComparison> {
   const sides = [new Side(one), new Side(other)] as const;
@@ -29,7 +31,8 @@ export async function compareCost(one: CostSubject, other: CostSubject, pairs: n
   const rateRatios: number[] = [];
   for (let pair = 0; pair < pairs; pair++) {
     for (const side of pair % 2 === 0 ? sides : sides.toReversed()) await side.runBurst();
-    const [a, b] = [sides[0].endPair(), sides[1].endPair()];
+    if ((pair + 1) % pairsPerSample !== 0) continue;
+    const [a, b] = [sides[0].endSample(), sides[1].endSample()];
     cpuRatios.push(a.cost / b.cost);
     rateRatios.push(a.rate / b.rate);
   }
@@ -46,7 +49,7 @@ class Side {
   readonly total = { cpuSeconds: 0, requests: 0 };
   readonly #subject: CostSubject;
   readonly #initialCpuSeconds: number;
-  #burst = { requests: 0, elapsedMs: 0 };
+  #sample = { requests: 0, elapsedMs: 0 };
 
   constructor(subject: CostSubject) {
     this.#subject = subject;
@@ -54,11 +57,14 @@ class Side {
   }
 
   async runBurst(): Promise<void> {
-    this.#burst = await this.#subject.runBurst();
+    const { requests, elapsedMs } = await this.#subject.runBurst();
+    this.#sample.requests += requests;
+    this.#sample.elapsedMs += elapsedMs;
   }
 
-  endPair(): { readonly cost: number; readonly rate: number } {
-    const { requests, elapsedMs } = this.#burst;
+  endSample(): { readonly cost: number; readonly rate: number } {
+    const { requests, elapsedMs } = this.#sample;
+    this.#sample = { requests: 0, elapsedMs: 0 };
     const cpuSeconds = this.#subject.readCpuSeconds() - this.#initialCpuSeconds - this.total.cpuSeconds;
     this.total.cpuSeconds += cpuSeconds;
     this.total.requests += requests;
