@@ -88,11 +88,6 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'module-state',
-    path: 'packages/server/src/offload/accept-priority.ts',
-    because: "the count describes the thread's event loop, which all its listeners and queues share",
-  },
-  {
-    rule: 'module-state',
     path: 'test/support/cluster/ports.ts',
     because: 'a block of ports belongs to the process',
   },

@@ -38,6 +38,7 @@ import { registerFeatures } from '@lockstep/server/node/register-features';
 import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { waitUntil } from './wait.ts';
+import { TurnScheduler } from '@lockstep/server/request/overload/turn-scheduler';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordReplayNodeId: NodeId = NodeId(1);
@@ -112,6 +113,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const checkSeals = defineRegionSealCheck({ memberQueries: new MemberQueries(rethrow), consensus, sealController });
   const host = new Host({
     state,
+    scheduler: new TurnScheduler(),
     replicatedLog: createReplicatedLog(consensus, pendingWrites),
     audit,
     offload,

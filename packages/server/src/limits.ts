@@ -57,15 +57,6 @@ export const unauthenticatedWorkerTaskQueueMax = 256;
  */
 export const slowWorkerTaskQueueMax = 64;
 /**
- * Time per event loop turn that may be spent starting unauthenticated requests. It is short, so that a flood does not
- * delay Raft heartbeats.
- */
-export const unauthenticatedTimeBudgetPerTickMs = 5;
-/** The same limit for the handlers of authenticated requests. It is longer, so that their writes share log entries. */
-export const authenticatedTimeBudgetPerTickMs = 20;
-/** Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog. */
-export const acceptOnlyMsMax = 100;
-/**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.
  */

@@ -1,4 +1,4 @@
-import type { Server, Socket } from 'node:net';
+import { BlockList, type Server, type Socket } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
@@ -83,6 +83,14 @@ export class ConnectionTracker {
     };
   }
 
+  /**
+   * Returns the `blockList` option of a TLS server, which sheds connections on arrival. Node.js checks it before it
+   * creates a socket, which costs more than the accept.
+   */
+  createBlockList(handshakes: HandshakeQueue | undefined): BlockList {
+    return Object.assign(new BlockList(), { check: (address: string) => this.#shedOnArrival(address, handshakes) });
+  }
+
   /** Starts tracking the connections of a TCP or TLS server. Without `handshakes`, a TLS handshake starts at once. */
   watch(server: Server, handshakes?: HandshakeQueue): void {
     const { protocol } = this.#proxy;
@@ -103,7 +111,7 @@ export class ConnectionTracker {
       if (protocol === undefined) return acceptInTurn();
       readProxyHeader(socket, (address = peer, port = socket.remotePort) => {
         if (!isAuthorized) return acceptInTurn();
-        if (!this.#allowsHandshake(address)) return void socket.destroy();
+        if (!this.#allowsHandshake(address) || this.#shedOnArrival(address, handshakes)) return void socket.destroy();
         connection.source = this.#describeSource(address, port);
         this.#setClientAddress(connection, address);
         acceptInTurn();
@@ -204,6 +212,12 @@ export class ConnectionTracker {
       },
       [Symbol.dispose]: () => change(-reservedBytes),
     };
+  }
+
+  #shedOnArrival(remoteAddress: string, handshakes: HandshakeQueue | undefined): boolean {
+    // A full listener evicts a flood's oldest connections. Those are the ones whose handshakes have started.
+    const { hasRoom, count } = this.#unauthenticated;
+    return handshakes?.shedOnArrival(getNetworkPrefix({ remoteAddress }), hasRoom ? undefined : count / 2) ?? false;
   }
 
   #describeSource(address: string, port?: number): TrackedConnection['source'] {

@@ -1,58 +1,99 @@
 import { once } from 'node:events';
-import { Socket } from 'node:net';
-import { setImmediate } from 'node:timers/promises';
+import { connect, Socket } from 'node:net';
+import { createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { acceptOnlyMsMax } from '../limits.ts';
-import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
+import { VirtualEventLoop } from '../request/overload/event-loop.fixture.ts';
+import { overloadIntervalMs, queueDelayTargetMs, turnBudgets } from '../request/overload/limits.ts';
+import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
+import { ConnectionTracker, rejectAllTokens } from './connection-tracker.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
-import { handshakeBatchMax, toleratedConnectionsPerNetwork } from './limits.ts';
+import { overloadedConnectionsPerNetworkMax } from './limits.ts';
+import { bindServer } from './port-sharing.ts';
 
-function createQueue(nowMs: () => number, isOverloaded = false) {
-  const queue = new HandshakeQueue({ nowMs, isOverloaded: () => isOverloaded, onShed: () => undefined });
-  /** Adds connections of one network, and closes them when the test ends. */
-  return (count: number, network: string, startHandshake: () => void = () => undefined): Socket[] =>
-    Array.from({ length: count }, () => {
-      const socket = new Socket();
-      onTestFinished(() => void socket.destroy());
-      queue.add(socket, network, startHandshake);
-      return socket;
-    });
+const handshakeMs = turnBudgets.handshake.ms;
+
+/** A thread on a virtual clock that starts one handshake in each turn. */
+class Thread {
+  readonly loop = new VirtualEventLoop();
+  shedCount = 0;
+  readonly queue = new HandshakeQueue({
+    scheduler: new TurnScheduler(this.loop),
+    nowMs: this.loop.nowMs,
+    onShed: (count) => (this.shedCount += count),
+  });
+
+  connect(count: number, network: string): Socket[] {
+    const sockets = Array.from({ length: count }, () => new Socket());
+    for (const socket of sockets) this.queue.add(socket, network, () => (this.loop.timeMs += handshakeMs));
+    // A turn that accepted a connection starts nothing.
+    this.loop.runTurn();
+    return sockets;
+  }
+
+  overload(): this {
+    while (this.shedCount === 0) {
+      expect(this.loop.timeMs).toBeLessThan(5 * overloadIntervalMs);
+      this.connect(10, 'flood');
+      this.loop.runTurn();
+    }
+    for (let turn = 0; turn < 5; turn++) this.loop.runTurn();
+    this.loop.timeMs += queueDelayTargetMs;
+    this.loop.runTurn();
+    return this;
+  }
 }
 
-test.each([
-  { waitedMs: queueDelayTargetMs + 1, isProbeShed: false },
-  { waitedMs: overloadIntervalMs + 1, isProbeShed: true },
-])("sheds a network's few connections later than a flood: %o", async ({ waitedMs, isProbeShed }) => {
-  let nowMs = 1_000;
-  const connect = createQueue(() => nowMs, true);
-  const flood = connect(2 * toleratedConnectionsPerNetwork, 'flood');
-  const probes = connect(2, 'probe');
-  nowMs += waitedMs;
-  await Promise.any(flood.map((socket) => once(socket, 'close')));
-  expect(probes.map((probe) => probe.destroyed)).toEqual([isProbeShed, isProbeShed]);
+test('serves a burst that takes several seconds', () => {
+  const thread = new Thread();
+  thread.connect(800, 'fleet');
+  expect(thread.queue.shedOnArrival('fleet')).toBe(false);
+  while (!thread.loop.isIdle) thread.loop.runTurn();
+  expect([thread.shedCount, thread.loop.timeMs]).toEqual([0, 800 * handshakeMs]);
 });
 
-test.each([
-  { turnMs: 0, turnsPerBatch: handshakeBatchMax },
-  { turnMs: acceptOnlyMsMax / 2, turnsPerBatch: 2 },
-])('starts handshakes in batches, one per turn unless the turns are long: %o', async ({ turnMs, turnsPerBatch }) => {
-  let turn = 0;
-  const startTurns: number[] = [];
-  const count = 2 * handshakeBatchMax + 1;
-  createQueue(() => turn * turnMs)(count, 'client', () => startTurns.push(turn));
-  for (; startTurns.length < count; turn++) await setImmediate();
-  // The first turn is left to further connections.
-  const expected = Array.from({ length: count }, (_, at) => 1 + Math.floor(at / handshakeBatchMax) * turnsPerBatch);
-  expect(startTurns).toEqual(expected);
+test("sheds a network's few connections later than a flood", () => {
+  const thread = new Thread().overload();
+  const [flood] = thread.connect(20, 'flood');
+  const probe = thread.connect(5, 'probe').at(-1);
+  thread.loop.timeMs += queueDelayTargetMs;
+  thread.loop.runTurn();
+  expect([flood?.destroyed, probe?.destroyed]).toEqual([true, false]);
+  thread.loop.timeMs += overloadIntervalMs - queueDelayTargetMs;
+  thread.loop.runTurn();
+  expect(probe?.destroyed).toBe(true);
 });
 
-test.each([1, 10])('starts a batch in each period of accepts, with turns of %i ms', async (turnMs) => {
-  let nowMs = 0;
-  const connect = createQueue(() => nowMs);
-  const startsMs = new Set<number>();
-  for (; nowMs < 3 * (acceptOnlyMsMax + turnMs); nowMs += turnMs) {
-    connect(1, 'flood', () => startsMs.add(nowMs));
-    await setImmediate();
-  }
-  expect([...startsMs]).toEqual([1, 2, 3].map((period) => period * (acceptOnlyMsMax + turnMs) - turnMs));
+test("sheds only the flood's connections on arrival, until the overload ends", () => {
+  const thread = new Thread().overload();
+  thread.connect(overloadedConnectionsPerNetworkMax, 'flood');
+  expect([thread.queue.shedOnArrival('flood'), thread.queue.shedOnArrival('probe')]).toEqual([true, false]);
+  thread.loop.timeMs += overloadIntervalMs;
+  expect(thread.queue.shedOnArrival('flood')).toBe(false);
+});
+
+test('serves bursts again once the queue of an overload is empty', () => {
+  const thread = new Thread().overload();
+  while (!thread.loop.isIdle) thread.loop.runTurn();
+  thread.connect(overloadedConnectionsPerNetworkMax, 'flood');
+  expect(thread.queue.shedOnArrival('flood')).toBe(false);
+});
+
+test("a full listener closes a flood's newest connection, and creates no socket for it", async () => {
+  const thread = new Thread();
+  const limit = overloadedConnectionsPerNetworkMax;
+  const tracker = new ConnectionTracker(rejectAllTokens, { connectionsMax: 1, unauthenticatedMax: 1 });
+  const server = createServer({ blockList: tracker.createBlockList(thread.queue) });
+  tracker.watch(server, thread.queue);
+  const accepted: Socket[] = [];
+  server.on('connection', (socket: Socket) => accepted.push(socket));
+  onTestFinished(() => {
+    tracker.closeAll();
+    server.close();
+  });
+  const address = { host: '127.0.0.1', port: await bindServer(server, { host: '127.0.0.1', port: 0 }) };
+  thread.connect(limit, address.host);
+  connect(address);
+  await once(server, 'connection');
+  await once(connect(address), 'close');
+  expect([thread.shedCount, accepted.map((socket) => socket.destroyed)]).toEqual([1, [false]]);
 });

@@ -83,10 +83,8 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
-/** Maximum TLS handshakes that start in one event loop turn. They delay Raft and other requests by about 5 ms. */
-export const handshakeBatchMax = 8;
-/** Interval between a thread's TLS handshakes while it sheds requests. They then take less than a tenth of its time. */
-export const overloadedHandshakeIntervalMs = 25;
+/** Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once. */
+export const overloadedConnectionsPerNetworkMax = 64;
 /** Connections of one client network that may wait longer than the target delay for their handshakes under overload. */
 export const toleratedConnectionsPerNetwork = 8;
 /** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */

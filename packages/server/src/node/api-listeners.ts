@@ -10,6 +10,7 @@ import type { PortSharing } from '../listeners/port-sharing.ts';
 import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
 import type { ListenerConfig, NodeConfig } from './config.ts';
 import { streamedUploadPaths } from './node-routes.ts';
+import type { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 
 export type ApiListenerSettings = Pick<NodeConfig, 'http' | 'grpc' | 'hasConsole' | 'clusterId'> & PortSharing;
 
@@ -18,8 +19,7 @@ export interface ApiListenerHooks {
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
   readonly callers: TokenChecker;
-  /** Reports whether requests are being shed. */
-  readonly isOverloaded: () => boolean;
+  readonly scheduler: TurnScheduler;
   readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
@@ -46,7 +46,7 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
   const handle = refuseLaterEpochs(hooks.handle, clusterEpoch);
   const handshakes = new HandshakeQueue({
     nowMs: () => performance.now(),
-    isOverloaded: hooks.isOverloaded,
+    scheduler: hooks.scheduler,
     onShed: hooks.onConnectionsShed,
   });
   const common = { handle, onRefused, callers, handshakes, onFault, threadCount: settings.threadCount };

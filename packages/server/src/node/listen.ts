@@ -35,7 +35,7 @@ export async function startListeners(
   const shedder = createLoadShedder(node);
   const hooks: ApiListenerHooks = {
     handle: (request) => shedder.run(request, handle),
-    isOverloaded: () => shedder.isOverloaded,
+    scheduler: node.host.scheduler,
     onConnectionsShed: (count) => node.metrics.recordShedConnections(count),
     onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),

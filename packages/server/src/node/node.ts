@@ -55,6 +55,7 @@ export function createRequestHandler(
 /** Creates the main thread's load shedder. It also queues the requests that workers relay. */
 export function createLoadShedder(node: NodeContext): LoadShedder {
   return new LoadShedder({
+    scheduler: node.host.scheduler,
     classify: (request) =>
       classifyRequest(
         canServeReads(node) ? node.host : undefined,

@@ -61,6 +61,7 @@ import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
 import { defineClockSurvey } from '../features/time/survey-clocks.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
+import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -363,6 +364,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const checkSeals = defineRegionSealCheck(dependencies);
   const host = new Host({
     ...dependencies,
+    scheduler: new TurnScheduler(),
     replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
     audit,
     offload,

@@ -7,7 +7,7 @@ import {
   workerTaskQueueMax,
 } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import { createClientDisconnectedError } from './handler-queue.ts';
+import { createClientDisconnectedError } from './client-disconnected.ts';
 import type { OffloadTask, IsolatedProcessResult } from './run-offloaded-function.ts';
 
 interface Job {

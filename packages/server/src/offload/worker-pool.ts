@@ -8,9 +8,15 @@ import {
   unauthenticatedWorkerTaskQueueMax,
 } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import { createClientDisconnectedError, type UnauthenticatedClient } from './handler-queue.ts';
+import { createClientDisconnectedError } from './client-disconnected.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 import type { OffloadTask, OffloadResult } from './run-offloaded-function.ts';
+
+/** An unauthenticated client's address, and a signal that aborts when it disconnects. */
+export interface UnauthenticatedClient {
+  readonly address: string;
+  readonly signal: AbortSignal;
+}
 
 interface Job {
   readonly work: OffloadTask;

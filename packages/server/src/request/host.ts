@@ -24,13 +24,13 @@ import type { RequestAuditor } from './audit/request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { authenticatedTimeBudgetPerTickMs, jobDeadlineMs, unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
+import { jobDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import { OutboundAccess } from './outbound/outbound-access.ts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
-import { HandlerQueue } from '../offload/handler-queue.ts';
+import type { TurnScheduler } from './overload/turn-scheduler.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import {
   encodeTransaction,
@@ -53,6 +53,8 @@ export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
   readonly replicatedLog: ReplicatedLog;
   readonly audit: RequestAuditor;
+  /** The scheduler of this thread. */
+  readonly scheduler: TurnScheduler;
   readonly loginFailures: Pick<LoginFailureLog, 'record' | 'listRecent'>;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
   readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers'>;
@@ -83,8 +85,7 @@ export class Host implements Authorizer, EngineRunner {
   readonly chargedRequests: WeakSet<ApiRequest> = new WeakSet();
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
 
-  readonly unauthenticatedQueue: HandlerQueue = new HandlerQueue(unauthenticatedTimeBudgetPerTickMs);
-  readonly authenticatedQueue: HandlerQueue = new HandlerQueue(authenticatedTimeBudgetPerTickMs);
+  readonly scheduler: TurnScheduler;
   readonly features: HostFeatures;
   readonly tokens: TokenEngineHost;
   readonly sessionEncryptor: ClientHeldValueEncryptor;
@@ -96,6 +97,7 @@ export class Host implements Authorizer, EngineRunner {
   #logTimeBaseMs: number | undefined;
 
   constructor(options: HostOptions) {
+    this.scheduler = options.scheduler;
     this.audit = options.audit;
     this.loginFailures = options.loginFailures;
     this.tokens = createTokenEngineHost(this, options.sealController);

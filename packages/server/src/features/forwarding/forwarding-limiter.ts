@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from '@lockstep/net/concurrency-limiter';
-import { createClientDisconnectedError } from '../../offload/handler-queue.ts';
+import { createClientDisconnectedError } from '../../offload/client-disconnected.ts';
 
 /** The client on whose behalf a request is sent to the Vault server being migrated from. */
 export interface ForwardedRequestOrigin {

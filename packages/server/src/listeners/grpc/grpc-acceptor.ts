@@ -58,6 +58,7 @@ export async function startGrpcAcceptor(
             requestCert: true,
             rejectUnauthorized: false,
             handshakeTimeout: handshakeTimeoutMs,
+            blockList: connections.createBlockList(handshakes),
             ALPNProtocols: ['h2'],
             noDelay: true,
           },

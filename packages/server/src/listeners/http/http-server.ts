@@ -119,9 +119,9 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     closeGraceMs: listenerShutdownGraceMs,
     ...options.limits,
   };
-  const server = createHttpServer(options, limits);
   const { callers = rejectAllTokens, threadCount } = options;
   const connections = new ConnectionTracker(callers, { ...limits, threadCount }, options.proxy);
+  const server = createHttpServer(options, limits, connections);
   connections.watch(server, options.handshakes);
   const uploads = new UploadTracker();
   const listener: ListenerContext = {
@@ -309,7 +309,7 @@ function send(listener: ListenerContext, response: ServerResponse, reply: HttpRe
   response.end(reply.body);
 }
 
-function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Server {
+function createHttpServer(options: HttpListenerOptions, limits: HttpLimits, connections: ConnectionTracker): Server {
   const common = {
     maxHeaderSize: headerBytesMax,
     headersTimeout: limits.headersTimeoutMs,
@@ -330,6 +330,7 @@ function createHttpServer(options: HttpListenerOptions, limits: HttpLimits): Ser
           requestCert: true,
           rejectUnauthorized: false,
           handshakeTimeout: tlsHandshakeTimeoutMs,
+          blockList: connections.createBlockList(options.handshakes),
           ALPNProtocols: ['http/1.1'],
           ...(contextFor === undefined ? {} : { SNICallback: createSniCallback(contextFor) }),
         });

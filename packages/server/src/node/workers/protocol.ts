@@ -35,8 +35,6 @@ export interface NodeStatus {
   readonly canServeReads: boolean;
   /** Whether health checks report the node as ready. */
   readonly isReady: boolean;
-  /** Whether the main thread is shedding requests. */
-  readonly isOverloaded: boolean;
   readonly members: readonly Member[];
   readonly epoch: number;
 }

@@ -26,6 +26,7 @@ import { RelayClient } from './relay-client.ts';
 import { toBuffer } from './thread-channel.ts';
 import { createWorkerHost, needsMainThread } from './worker-host.ts';
 import { canRunInWorker } from './worker-routes.ts';
+import { TurnScheduler } from '../../request/overload/turn-scheduler.ts';
 
 /** A request worker. It serves connections, runs the requests that it can, and relays the others to the main thread. */
 export class RequestWorker {
@@ -36,8 +37,10 @@ export class RequestWorker {
   readonly #replica: StateReplica;
   readonly #barrier: { state: KeyringSource['barrier']['state'] } = { state: { state: 'sealed' } };
   readonly #traceSources = { random: createPooledRandom(), nowMs: (): number => this.#main.mainNowMs() };
+  readonly #scheduler = new TurnScheduler();
   /** Queues the requests that run in this worker. The main thread queues the relayed ones. */
   readonly #shedder = new LoadShedder({
+    scheduler: this.#scheduler,
     classify: (request) => classifyRequest(this.#unsealed?.host, request, this.#wallMs()),
     onRefused: (rejected) => this.#reject(rejected),
   });
@@ -98,6 +101,7 @@ export class RequestWorker {
       host: createWorkerHost({
         main: this.#main,
         replica: this.#replica,
+        scheduler: this.#scheduler,
         keys: { barrier: this.#barrier },
         clusterId,
         environment,
@@ -112,7 +116,7 @@ export class RequestWorker {
     return {
       handle: (request) => this.#handle(request),
       onRefused: (rejected) => this.#reject(rejected),
-      isOverloaded: () => this.#shedder.isOverloaded || this.#main.status.isOverloaded,
+      scheduler: this.#scheduler,
       onConnectionsShed: (count) => channel.notify('reportShedConnections', count),
       callers: {
         isAlive: (token) =>

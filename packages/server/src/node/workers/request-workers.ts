@@ -158,7 +158,6 @@ class RequestWorkers {
     const status = {
       canServeReads: canServeReads(node),
       isReady: hooks.isServing(),
-      isOverloaded: hooks.isOverloaded(),
       members: node.consensus.status().members,
       epoch: hooks.epoch(),
     };

@@ -17,6 +17,7 @@ import { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import { nodeRoutes } from '../node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
 import { canRunInWorker, createMountChangedError, isWorkerRoute } from './worker-routes.ts';
+import type { TurnScheduler } from '../../request/overload/turn-scheduler.ts';
 
 /**
  * The response of a worker's pipeline to a request that turns out to need the main thread. Nothing was charged or
@@ -27,13 +28,14 @@ export const needsMainThread: ApiResponse = { kind: 'error', code: 'internal', m
 export interface WorkerHostOptions {
   readonly main: MainThreadClient;
   readonly replica: StateReplica;
+  readonly scheduler: TurnScheduler;
   readonly keys: KeyringSource;
   readonly clusterId: string;
   readonly environment: NodeEnvironment;
 }
 
 /** Creates the `Host` of a request worker. It has only what engines with `isWorkerSafe` or `workerSafeLogin` use. */
-export function createWorkerHost({ main, replica, keys, clusterId, environment }: WorkerHostOptions): Host {
+export function createWorkerHost({ main, replica, scheduler, keys, clusterId, environment }: WorkerHostOptions): Host {
   const auditState = replica.mountState(clusterMounts.audit);
   const audit = new RequestAuditor({
     lines: {
@@ -53,6 +55,7 @@ export function createWorkerHost({ main, replica, keys, clusterId, environment }
   });
   return new Host({
     state: replica,
+    scheduler,
     replicatedLog: main,
     offload: main,
     audit,

@@ -14,11 +14,27 @@ export const drainingQueueRatio = 0.9;
 export const waitingRequestsMax = 8_192;
 /** Maximum requests or connections that leave a queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
-/**
- * Maximum shed requests that get their response in one event loop turn. A response and the client's next request cost
- * a fifth as much as a certificate, so without the limit they would take most of an overloaded thread's time.
- */
-export const refusalsPerTurnMax = 64;
+
+/** Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog. */
+export const acceptOnlyMsMax = 100;
+/** The most time and tasks of each kind in one event loop turn. The sum is far below Raft's election timeout. */
+export const turnBudgets = {
+  /** Advances the request queue, which bounds its own work. */
+  admission: { ms: 0, tasks: 1 },
+  /** Handlers. Their time is long enough for writes to share log entries. */
+  authenticated: { ms: 20, tasks: 2_048 },
+  /** Handlers of requests without a token. Their time is short, because anyone can send a flood. */
+  unauthenticated: { ms: 5, tasks: 2_048 },
+  /**
+   * Responses to shed requests. A response and the client's next request cost a third as much as a certificate, so
+   * without the limit they would take most of an overloaded thread's time.
+   */
+  refusal: { ms: 5, tasks: 24 },
+  /** TLS handshakes. Much of their work follows in later turns, so the time alone would not bound it. */
+  handshake: { ms: 10, tasks: 8 },
+} as const;
+/** Handshakes per turn while refusals are waiting. More connections would then only bring more requests to refuse. */
+export const overloadedHandshakeBudget = { ms: 10, tasks: 2 } as const;
 
 /** The window holds as many requests as the node completes in this time (Little's law). */
 export const windowPeriodMs = 250;

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { acceptOnlyMsMax } from '../../limits.ts';
-import { recordAcceptedConnection } from '../../offload/accept-priority.ts';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { refusalsPerTurnMax, windowSlotsMin } from './limits.ts';
+import { turnBudgets, windowSlotsMin } from './limits.ts';
+import { VirtualEventLoop } from './event-loop.fixture.ts';
+import { TurnScheduler } from './turn-scheduler.ts';
 import { LoadShedder } from './load-shedder.ts';
 
 const request: ApiRequest = {
@@ -21,30 +21,12 @@ const request: ApiRequest = {
   signal: new AbortController().signal,
 };
 
-test('the queue waits while a connection is accepted in every turn, but not forever', async () => {
-  const shedder = new LoadShedder({
-    classify: () => ({ isPriority: false, shareKeys: ['token'] }),
-    onRefused: ({ refusal }) => Promise.resolve(refusal),
-  });
-  const response: ApiResponse = { kind: 'reply', requestId: 'id', reply: {} };
-  let startedCount = 0;
-  const handle = (): Promise<ApiResponse> => {
-    startedCount += 1;
-    return Promise.resolve(response);
-  };
-  const responses = Array.from({ length: windowSlotsMin + 1 }, () => shedder.run(request, handle));
-  const startMs = performance.now();
-  while (startedCount < responses.length) {
-    recordAcceptedConnection();
-    await setImmediate();
-  }
-  await Promise.all(responses);
-  expect(performance.now() - startMs).toBeGreaterThanOrEqual(acceptOnlyMsMax);
-});
-
 test('refuses a limited number of requests in each turn, until none is left', async () => {
   let refusedCount = 0;
+  const refusalsPerTurnMax = turnBudgets.refusal.tasks;
+  const loop = new VirtualEventLoop();
   const shedder = new LoadShedder({
+    scheduler: new TurnScheduler(loop),
     classify: () => ({ isPriority: false, shareKeys: ['token'] }),
     onRefused: ({ refusal }) => {
       refusedCount += 1;
@@ -56,7 +38,11 @@ test('refuses a limited number of requests in each turn, until none is left', as
   const excessCount = 2 * refusalsPerTurnMax + 1;
   const responses = Array.from({ length: windowSlotsMin + excessCount }, () => shedder.run(abandoned, handle));
   const counts: number[] = [];
-  while (refusedCount < excessCount) counts.push(await setImmediate().then(() => refusedCount));
+  await setImmediate();
+  while (!loop.isIdle) {
+    loop.runTurn();
+    counts.push(refusedCount);
+  }
   await Promise.all(responses);
   expect(counts).toEqual([refusalsPerTurnMax, 2 * refusalsPerTurnMax, excessCount]);
 });

@@ -1,6 +1,6 @@
 import { createEventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { getRequestDeadline } from '../../apply/wait.ts';
-import { AcceptPriority } from '../../offload/accept-priority.ts';
 import type {
   ApiRequest,
   ApiResponse,
@@ -9,10 +9,12 @@ import type {
   RequestHandler,
 } from '../api-request.ts';
 import type { RequestClass } from './classify-request.ts';
-import { queuePollIntervalMs, refusalsPerTurnMax, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
+import { queuePollIntervalMs, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
+import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface LoadShedderOptions {
+  readonly scheduler: TurnScheduler;
   /** Called only for a request that has to wait. */
   readonly classify: (request: ApiRequest) => RequestClass;
   /** Counts a request that was dropped before it started, and audits it within the limit for floods. */
@@ -23,18 +25,11 @@ export interface LoadShedderOptions {
 export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
-  readonly #accepts = new AcceptPriority();
-  /** Each function refuses one request that has left the queue. Oldest first. */
-  readonly #refusals: (() => void)[] = [];
   #isScheduled = false;
   #isPolling = false;
 
   constructor(options: LoadShedderOptions) {
     this.#options = options;
-  }
-
-  get isOverloaded(): boolean {
-    return this.#queue.isOverloaded;
   }
 
   /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
@@ -52,7 +47,9 @@ export class LoadShedder {
           resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
         drop: (reason) => {
           const refuse = (): void => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned));
-          if (this.#refusals.length + this.#queue.waitingCount < waitingRequestsMax) this.#refusals.push(refuse);
+          const { scheduler } = this.#options;
+          if (scheduler.getWaiting('refusal').size + this.#queue.waitingCount < waitingRequestsMax)
+            scheduler.add('refusal', getNetworkPrefix(request), refuse);
           else refuse();
         },
       });
@@ -84,13 +81,9 @@ export class LoadShedder {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => {
+    this.#options.scheduler.add('admission', '', () => {
       this.#isScheduled = false;
-      // Each response lets its client send another request, so shedding would keep the turns long.
-      if (this.#accepts.shouldSkipTurn(performance.now())) return this.#schedule();
       this.#queue.advance();
-      for (const refuse of this.#refusals.splice(0, refusalsPerTurnMax)) refuse();
-      if (this.#refusals.length > 0) return this.#schedule();
       if (this.#queue.waitingCount === 0 || this.#isPolling) return;
       this.#isPolling = true;
       setTimeout(() => {

@@ -23,6 +23,13 @@ export class OverloadDetector {
     return nowMs < this.#overloadedUntilMs;
   }
 
+  /** Reports whether the queue is overloaded, and if so extends that state. Call it to shed an item before it has waited. */
+  prolong(nowMs: number): boolean {
+    if (!this.isOverloaded(nowMs)) return false;
+    this.#overloadedUntilMs = nowMs + overloadIntervalMs;
+    return true;
+  }
+
   /**
    * Records the state of the queue. Call it whenever the queue has made progress.
    *
@@ -31,8 +38,8 @@ export class OverloadDetector {
   observe(nowMs: number, delayMs: number, length: number): void {
     const gapMs = Math.min(nowMs - this.#observedMs, progressGapMsMax);
     this.#observedMs = nowMs;
-    if (delayMs > queueDelayTargetMs && this.isOverloaded(nowMs)) this.#overloadedUntilMs = nowMs + overloadIntervalMs;
-    else if (delayMs <= queueDelayTargetMs || length <= toleratedQueueLength) this.#interval = undefined;
+    if (delayMs > queueDelayTargetMs && this.prolong(nowMs)) return;
+    if (delayMs <= queueDelayTargetMs || length <= toleratedQueueLength) this.#interval = undefined;
     else if (this.#interval === undefined) this.#interval = { elapsedMs: 0, peakLength: length };
     else {
       this.#interval.elapsedMs += gapMs;

@@ -106,7 +106,7 @@ describe('at three times its capacity', () => {
     node.dropped.clear();
     node.send('a', rate);
     node.run(3);
-    expect([node.queue.isOverloaded, node.dropped.size]).toEqual([false, 0]);
+    expect(node.dropped.size).toBe(0);
   });
 
   test('sheds only the requests of the token that exceeds its share', () => {

@@ -13,7 +13,7 @@ import {
   windowSlotsMin,
 } from './limits.ts';
 import { OverloadDetector } from './overload-detector.ts';
-import { type Share, ShareTree } from './share-tree.ts';
+import { type Share, ShareTree } from '../../offload/share-tree.ts';
 
 /** A request that has to wait. The queue calls either `start` or `drop`, once. */
 export interface QueuedRequest {
@@ -65,10 +65,6 @@ export class RequestQueue {
 
   get waitingCount(): number {
     return this.#waiting.size;
-  }
-
-  get isOverloaded(): boolean {
-    return this.#detector.isOverloaded(this.#loop.nowMs());
   }
 
   /** Returns a slot if a request may start at once. Otherwise the request must be passed to `add`. */

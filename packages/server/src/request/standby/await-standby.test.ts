@@ -6,6 +6,7 @@ import { windowSlotsMin } from '../overload/limits.ts';
 import { LoadShedder } from '../overload/load-shedder.ts';
 import { replayReply } from '../pipeline/4-commit/idempotency.ts';
 import { requireKeyReplicated, warnUnlessReplicated } from './await-standby.ts';
+import { TurnScheduler } from '../overload/turn-scheduler.ts';
 
 const request: ApiRequest = {
   operation: 'write',
@@ -25,6 +26,7 @@ const request: ApiRequest = {
 test('revocations that wait for a slow standby make no other request queue', async () => {
   let queued = 0;
   const shedder = new LoadShedder({
+    scheduler: new TurnScheduler(),
     classify: () => ({ isPriority: false, shareKeys: [String(queued++)] }),
     onRefused: ({ refusal }) => Promise.resolve(refusal),
   });

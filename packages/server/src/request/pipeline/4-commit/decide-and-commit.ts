@@ -2,6 +2,7 @@ import type { Reply, EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import {
@@ -14,7 +15,7 @@ import {
 import type { Host } from '../../host.ts';
 import type { LogWriter, StateReader } from '../../host-interfaces.ts';
 import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
-import { createClientDisconnectedError } from '../../../offload/handler-queue.ts';
+import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import type { WriteOutcome } from '../../../apply/pending-writes.ts';
 import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
@@ -125,8 +126,8 @@ function runHandler(
     host.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
-  const queue = isUnauthenticated(admitted) ? host.unauthenticatedQueue : host.authenticatedQueue;
-  return queue.run(request.remoteAddress, route.isPriority ? undefined : request.signal, decide);
+  const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
+  return host.scheduler.run(kind, getNetworkPrefix(request), route.isPriority ? undefined : request.signal, decide);
 }
 
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */

@@ -16,7 +16,7 @@ import type { ApiRequest } from '../../api-request.ts';
 import type { StateReader } from '../../host-interfaces.ts';
 import { idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { createClientDisconnectedError } from '../../../offload/handler-queue.ts';
+import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 
 /** Rebuilds the original reply for an idempotent retry. The handler must not run again: the state has changed. */
 export async function replayReply(host: StandbyWaiter, outcome: IdempotentOutcome, nowMs: number): Promise<Reply> {

@@ -32,18 +32,14 @@ export class ShareTree<T> {
     return share;
   }
 
-  /** Returns the item that is next in turn, without removing it. */
-  peek(): T | undefined {
-    let share = this.#root;
-    for (;;) {
-      let best: Share<T> | undefined;
-      for (const child of share.backlogged) {
-        if (best === undefined || child.running < best.running) best = child;
-        if (best.running === 0) break;
-      }
-      if (best === undefined) return share.items.values().next().value;
-      share = best;
-    }
+  /** Returns the share at a path, if it has waiting or running items. */
+  find(keys: readonly string[]): Share<T> | undefined {
+    return keys.reduce<Share<T> | undefined>((share, key) => share?.children.get(key), this.#root);
+  }
+
+  /** Returns the item that is next in turn, without removing it. Skips the shares for which `mayStart` is false. */
+  peek(mayStart: (share: Share<T>) => boolean = () => true): T | undefined {
+    return selectItem(this.#root, mayStart);
   }
 
   /** Counts a waiting item as running until `finish` is called. */
@@ -66,6 +62,18 @@ export class ShareTree<T> {
     leaf.items.delete(item);
     prune(leaf);
   }
+}
+
+function selectItem<T>(share: Share<T>, mayStart: (share: Share<T>) => boolean): T | undefined {
+  let best = share.items.values().next().value;
+  let bestRunning = Number.POSITIVE_INFINITY;
+  for (const child of share.backlogged) {
+    const item = child.running < bestRunning && mayStart(child) ? selectItem(child, mayStart) : undefined;
+    if (item === undefined) continue;
+    [best, bestRunning] = [item, child.running];
+    if (bestRunning === 0) break;
+  }
+  return best;
 }
 
 function createShare<T>(key: string, parent: Share<T> | undefined): Share<T> {

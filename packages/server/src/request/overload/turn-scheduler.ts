@@ -1,0 +1,120 @@
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
+import { createClientDisconnectedError } from '../../offload/client-disconnected.ts';
+import { acceptOnlyMsMax, overloadedHandshakeBudget, turnBudgets } from './limits.ts';
+
+/** The clock and callbacks of a thread's event loop. */
+export interface EventLoop {
+  /** Returns a monotonic time in milliseconds. */
+  readonly nowMs: () => number;
+  /** Calls `run` after the loop has next run its timers and polled for I/O. */
+  readonly afterIo: (run: () => void) => void;
+  /** Calls `run` as soon as no promise callback is pending. */
+  readonly afterMicrotasks: (run: () => void) => void;
+}
+
+export type TaskKind = keyof typeof turnBudgets;
+
+/** A task must not throw. Its time includes the promise callbacks that it causes. */
+export type Task = () => void;
+
+const kinds: readonly TaskKind[] = ['admission', 'authenticated', 'unauthenticated', 'refusal', 'handshake'];
+
+/**
+ * Divides the event loop turns of one thread. A turn has three parts:
+ *
+ * 1. Timers and I/O, which include all of Raft. They never wait in the scheduler.
+ * 2. Accepts. libuv accepts one connection per turn, and connections in the kernel's backlog can be neither ordered nor
+ *    shed. So a turn that accepted a connection ends here, for up to `acceptOnlyMsMax` in a row.
+ * 3. The waiting tasks of each kind, within its budget in `turnBudgets`. Client networks take turns.
+ *
+ * The owners of the tasks bound their number.
+ */
+export class TurnScheduler {
+  readonly #loop: EventLoop;
+  readonly #queues: { readonly [kind in TaskKind]: RoundRobinQueue<Task> } = {
+    admission: new RoundRobinQueue(),
+    authenticated: new RoundRobinQueue(),
+    unauthenticated: new RoundRobinQueue(),
+    refusal: new RoundRobinQueue(),
+    handshake: new RoundRobinQueue(),
+  };
+  #isScheduled = false;
+  #hasAccepted = false;
+  #acceptingSinceMs: number | undefined;
+  /** The position in `kinds`, and the part of its budget that is used. */
+  #slice = { at: 0, startMs: 0, tasks: 0 };
+
+  constructor(loop: EventLoop = nodeEventLoop) {
+    this.#loop = loop;
+  }
+
+  /** Queues a task. It never runs before this method returns. */
+  add(kind: TaskKind, network: string, task: Task): void {
+    this.#queues[kind].add(network, task);
+    if (!this.#isScheduled) this.#loop.afterIo(this.#startTurn);
+    this.#isScheduled = true;
+  }
+
+  /** Queues `work`, and returns its result. Rejects without running it if `signal` has aborted by its turn. */
+  run<T>(kind: TaskKind, network: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.add(kind, network, () => {
+        if (signal?.aborted === true) reject(createClientDisconnectedError());
+        else work().then(resolve, reject);
+      });
+    });
+  }
+
+  /** Returns the waiting tasks of one kind. */
+  getWaiting(kind: TaskKind): Pick<RoundRobinQueue<Task>, 'size' | 'count' | 'delete'> {
+    return this.#queues[kind];
+  }
+
+  recordAccept(): void {
+    this.#hasAccepted = true;
+  }
+
+  readonly #startTurn = (): void => {
+    const nowMs = this.#loop.nowMs();
+    const sinceMs = this.#acceptingSinceMs ?? nowMs;
+    const isAccepting = this.#hasAccepted && nowMs - sinceMs < acceptOnlyMsMax;
+    this.#hasAccepted = false;
+    this.#acceptingSinceMs = isAccepting ? sinceMs : undefined;
+    if (isAccepting) return this.#loop.afterIo(this.#startTurn);
+    this.#slice = { at: 0, startMs: nowMs, tasks: 0 };
+    this.#runNext();
+  };
+
+  readonly #runNext = (): void => {
+    const task = this.#takeNext();
+    if (task !== undefined) {
+      this.#loop.afterMicrotasks(this.#runNext);
+      return task();
+    }
+    this.#isScheduled = kinds.some((kind) => this.#queues[kind].size > 0);
+    if (this.#isScheduled) this.#loop.afterIo(this.#startTurn);
+  };
+
+  #takeNext(): Task | undefined {
+    const nowMs = this.#loop.nowMs();
+    for (let kind = kinds[this.#slice.at]; kind !== undefined; kind = kinds[this.#slice.at]) {
+      const { at, startMs, tasks } = this.#slice;
+      const budget =
+        kind === 'handshake' && this.#queues.refusal.size > 0 ? overloadedHandshakeBudget : turnBudgets[kind];
+      const hasBudget = tasks === 0 || (tasks < budget.tasks && nowMs - startMs < budget.ms);
+      if (hasBudget && this.#queues[kind].size > 0) {
+        this.#slice.tasks += 1;
+        return this.#queues[kind].next();
+      }
+      this.#slice = { at: at + 1, startMs: nowMs, tasks: 0 };
+    }
+    return undefined;
+  }
+}
+
+const nodeEventLoop: EventLoop = {
+  nowMs: () => performance.now(),
+  afterIo: (run) => void setImmediate(run),
+  // Node.js runs a tick that a microtask has queued only after all other microtasks.
+  afterMicrotasks: (run) => void Promise.resolve().then(() => process.nextTick(run)),
+};
