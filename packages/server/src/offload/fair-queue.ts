@@ -1,3 +1,5 @@
+import { type Share, ShareTree } from './share-tree.ts';
+
 /** A job in a `FairQueue`. Jobs are deduplicated by name. */
 export interface QueuedJob {
   readonly name: string;
@@ -21,15 +23,7 @@ export interface FairQueueLimits {
   readonly runningPerTenantMax?: number;
 }
 
-interface Group {
-  readonly waiting: QueuedJob[];
-  running: number;
-}
-
-interface Tenant {
-  readonly groups: Map<string, Group>;
-  running: number;
-}
+const rootTenantKey = 'root';
 
 /**
  * Runs jobs concurrently. It shares the slots between tenants, and each tenant's slots between its groups, so that hung
@@ -38,7 +32,7 @@ interface Tenant {
 export class FairQueue {
   readonly #bounds: FairQueueLimits;
   readonly #onDrained: () => void;
-  readonly #tenants = new Map<string | undefined, Tenant>();
+  readonly #shares = new ShareTree<QueuedJob>();
   /** Waiting and running jobs, by name. */
   readonly #jobs = new Map<string, Promise<void>>();
   #running = 0;
@@ -56,64 +50,52 @@ export class FairQueue {
   /** Queues a job unless it is already waiting or running. Returns false if its group is full. */
   add(job: QueuedJob): boolean {
     if (this.#jobs.has(job.name)) return true;
-    const tenant = this.#tenants.get(job.tenant) ?? { groups: new Map<string, Group>(), running: 0 };
-    const group = tenant.groups.get(job.group) ?? { waiting: [], running: 0 };
-    if (group.waiting.length >= this.#bounds.waitingPerGroupMax) return false;
-    this.#tenants.set(job.tenant, tenant);
-    tenant.groups.set(job.group, group);
+    const keys = getShareKeys(job);
+    if ((this.#shares.find(keys)?.items.size ?? 0) >= this.#bounds.waitingPerGroupMax) return false;
     this.#jobs.set(job.name, Promise.resolve());
-    group.waiting.push(job);
+    this.#shares.add(keys, job);
     this.#startMore();
     return true;
   }
 
   /** Drops waiting jobs and waits for running jobs to finish. */
   async close(): Promise<void> {
-    for (const { groups } of this.#tenants.values()) for (const group of groups.values()) group.waiting.length = 0;
+    for (let job = this.#shares.peek(); job !== undefined; job = this.#shares.peek())
+      this.#shares.remove(this.#getGroup(job), job);
     await Promise.all(this.#jobs.values());
   }
 
   #startMore(): void {
     while (this.#running < this.#bounds.runningMax) {
-      const next = this.#selectNext();
-      const job = next?.group.waiting.shift();
-      if (next === undefined || job === undefined) return;
-      // Equally busy tenants take turns, and so do a tenant's groups.
-      moveToEnd(this.#tenants, job.tenant, next.tenant);
-      moveToEnd(next.tenant.groups, job.group, next.group);
-      this.#start(job, next.tenant, next.group);
+      const job = this.#shares.peek((share) => share.running < this.#getLimit(share));
+      if (job === undefined) return;
+      this.#start(job);
     }
   }
 
-  /** Returns the least busy tenant that may start a job, and its least busy group. */
-  #selectNext(): { readonly tenant: Tenant; readonly group: Group } | undefined {
+  /** Returns the current concurrency limit of a tenant or group. */
+  #getLimit({ depth, key }: Share<QueuedJob>): number {
     const { runningMax, sharedMax, runningPerGroupMax, runningPerTenantMax } = this.#bounds;
-    const groupLimit = this.#running < sharedMax ? runningPerGroupMax : 1;
-    const tenantLimit =
-      runningPerTenantMax === undefined ? runningMax : this.#running < runningMax / 2 ? runningPerTenantMax : 1;
-    let best: { readonly tenant: Tenant; readonly group: Group } | undefined;
-    for (const [id, tenant] of this.#tenants) {
-      if (tenant.running >= Math.min(best?.tenant.running ?? runningMax, id === undefined ? runningMax : tenantLimit))
-        continue;
-      const group = findLeastBusyGroup(tenant, groupLimit);
-      if (group !== undefined) best = { tenant, group };
-      if (best?.tenant.running === 0) break;
-    }
-    return best;
+    if (depth > 1) return this.#running < sharedMax ? runningPerGroupMax : 1;
+    if (runningPerTenantMax === undefined || key === rootTenantKey) return runningMax;
+    return this.#running < runningMax / 2 ? runningPerTenantMax : 1;
   }
 
-  #start(job: QueuedJob, tenant: Tenant, group: Group): void {
+  #getGroup(job: QueuedJob): Share<QueuedJob> {
+    const group = this.#shares.find(getShareKeys(job));
+    if (group === undefined) throw new Error('a waiting job has no share');
+    return group;
+  }
+
+  #start(job: QueuedJob): void {
+    const group = this.#getGroup(job);
+    this.#shares.start(group, job);
     this.#running += 1;
-    tenant.running += 1;
-    group.running += 1;
     const done = job.run().finally(() => {
       this.#running -= 1;
-      tenant.running -= 1;
-      group.running -= 1;
+      this.#shares.finish(group);
       this.#jobs.delete(job.name);
-      const isEmpty = group.waiting.length === 0;
-      if (isEmpty && group.running === 0) tenant.groups.delete(job.group);
-      if (tenant.groups.size === 0) this.#tenants.delete(job.tenant);
+      const isEmpty = group.items.size === 0;
       this.#startMore();
       if (isEmpty) this.#onDrained();
     });
@@ -121,17 +103,6 @@ export class FairQueue {
   }
 }
 
-/** Returns the group with the fewest running jobs among those that have waiting jobs and fewer than `limit` running. */
-function findLeastBusyGroup({ groups }: Tenant, limit: number): Group | undefined {
-  let best: Group | undefined;
-  for (const group of groups.values()) {
-    if (group.waiting.length > 0 && group.running < (best?.running ?? limit)) best = group;
-    if (best?.running === 0) break;
-  }
-  return best;
-}
-
-function moveToEnd<K, V>(map: Map<K, V>, key: K, value: V): void {
-  map.delete(key);
-  map.set(key, value);
+function getShareKeys({ tenant, group }: QueuedJob): readonly string[] {
+  return [tenant === undefined ? rootTenantKey : `tenant ${tenant}`, group];
 }
