@@ -62,7 +62,7 @@ function buildOptions(host: HostSession, name: string, isReader: boolean): Workl
     access: { kind: 'agent' },
     login: { kind: 'host', host },
     spiffe: { mount: 'spiffe', role: 'hosts', workload: { name } },
-    files: isReader ? [{ name: 'fleet.json', source: secretSource, format: { kind: 'json' } }] : [],
+    files: isReader ? [{ name: 'fleet.json', sources: [secretSource], format: { kind: 'json' } }] : [],
     hasTokenFile: false,
   };
 }

@@ -96,8 +96,8 @@ describe('readAgentConfig', () => {
     );
     const [a, b] = parse(text).workloads[0]!.files;
     expect([a, b]).toMatchObject([
-      { source: { commonName: 'no' }, format: { password: '0123' } },
-      { source: a!.source, format: { password: 'null' } },
+      { sources: [{ commonName: 'no' }], format: { password: '0123' } },
+      { sources: a!.sources, format: { password: 'null' } },
     ]);
   });
 

@@ -43,7 +43,7 @@ export function parseFiles(
     if (reserved.includes(name)) file.fail('is a file that the agent writes itself; choose another name');
     const source = parseSource(file.allowKeys(fileKeys));
     if (source.kind === 'svid' && !workload.hasSpiffe) file.get('from').fail('is svid, but the workload has no spiffe');
-    return { name, source, format: parseFormat(file) };
+    return { name, sources: [source], format: parseFormat(file) };
   });
 }
 

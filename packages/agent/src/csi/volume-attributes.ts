@@ -49,8 +49,8 @@ export function parseVolumeAttributes(
     const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
     const document = parseSettings(files, 'files', filesAliasedLengthMax);
     const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
-    const certificates = specs.flatMap(({ source }) => (source.kind === 'certificate' ? getSourceKey(source) : []));
-    if (new Set(certificates).size > certificatesPerVolumeMax)
+    const certificates = specs.flatMap(({ sources }) => sources.filter(({ kind }) => kind === 'certificate'));
+    if (new Set(certificates.map(getSourceKey)).size > certificatesPerVolumeMax)
       throw new ConfigError(`files must request at most ${certificatesPerVolumeMax} different certificates`);
     if (spiffe === undefined && specs.length === 0 && !hasTokenFile) throw new ConfigError('the volume would be empty');
     return { role, spiffe, files: specs, hasTokenFile };

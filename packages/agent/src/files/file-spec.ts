@@ -3,8 +3,8 @@
 export interface FileSpec {
   /** A name within the workload's directory, without a slash. */
   readonly name: string;
-  /** Files with equal sources share one lease or certificate. */
-  readonly source: FileSource;
+  /** Only a template can have more than one. Equal sources of a workload share one lease or certificate. */
+  readonly sources: readonly FileSource[];
   readonly format: FileFormat;
 }
 

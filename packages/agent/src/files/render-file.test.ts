@@ -10,11 +10,11 @@ it.each([
   ['a DSA key', { certificate, private_key: buildSlowDsaPrivateKey(128) }, /^private_key /],
   ['too many certificates', { chain: certificate.repeat(321), private_key: '' }, /^chain must have at most 320/],
 ])('refuses a key store with %s', (_, fields, message) => {
-  expect(renderFile(format, fields).encode).toThrow(message);
+  expect(renderFile(format, [fields]).encode).toThrow(message);
 });
 
 it("accepts Mozilla's roots in a trust store", () => {
   expect(
-    renderFile({ ...format, isTrustStore: true }, { trust_bundle: rootCertificates.join('\n') }).encode,
+    renderFile({ ...format, isTrustStore: true }, [{ trust_bundle: rootCertificates.join('\n') }]).encode,
   ).not.toThrow();
 });

@@ -14,8 +14,12 @@ export interface RenderedFile {
   readonly encode: () => string | Uint8Array;
 }
 
-/** @throws If a field that the format needs is missing or malformed. */
-export function renderFile(format: FileFormat, fields: JsonObject): RenderedFile {
+/**
+ * @param sources - The fields of each of the file's sources.
+ * @throws If a field that the format needs is missing or malformed.
+ */
+export function renderFile(format: FileFormat, sources: readonly JsonObject[]): RenderedFile {
+  const [fields = {}] = sources;
   if (format.kind === 'pkcs12') return renderKeyStore(format, fields);
   const text = renderText(format, fields);
   return { text, encode: () => text };

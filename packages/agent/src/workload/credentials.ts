@@ -90,7 +90,7 @@ export class WorkloadCredentials {
     this.#changes = context.changes.getWatcher(minter);
     this.bundleHolder = context.reports.openHolder(minter, plan.kind === 'own' ? options.name : context.hostName);
     if (spiffe !== undefined) this.#startSvid(spiffe);
-    for (const { source } of files) this.#startSource(source);
+    for (const source of files.flatMap(({ sources }) => sources)) this.#startSource(source);
     this.retired = new RetiredCredentials({
       initial: saved === undefined ? [] : this.#listUnused(saved),
       clients: { client: context.client, host: minter, workload: reader },
@@ -240,7 +240,7 @@ export class WorkloadCredentials {
 }
 
 function planLogin({ login, spiffe, files, hasTokenFile }: WorkloadOptions): LoginPlan {
-  const needsToken = hasTokenFile || files.some(({ source }) => source.kind !== 'svid');
+  const needsToken = hasTokenFile || files.some(({ sources }) => sources.some(({ kind }) => kind !== 'svid'));
   if (login.kind === 'own' || spiffe === undefined || !needsToken) return login;
   const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
   // A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections.

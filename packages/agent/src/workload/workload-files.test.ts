@@ -13,7 +13,7 @@ it.each([
 ])('omits a file if %s would exceed the size limit', async (_, templates, reason) => {
   const files = Object.entries(templates).map(([name, text]) => ({
     name,
-    source: { kind: 'secret', path: 'a' } as const,
+    sources: [{ kind: 'secret', path: 'a' }] as const,
     format: { kind: 'template', text } as const,
   }));
   const health = new ItemHealth(() => undefined);
@@ -26,7 +26,7 @@ it.each([
 
 it('lets another workload finish first, and mixes no old and new values meanwhile', async () => {
   const steps = new StepQueue();
-  const file = { source: { kind: 'svid' }, format: { kind: 'field', field: 'a' } } as const;
+  const file = { sources: [{ kind: 'svid' }], format: { kind: 'field', field: 'a' } } as const;
   const createRenderer = (length: number): FileRenderer =>
     new FileRenderer(
       Array.from({ length }, (_, at) => ({ ...file, name: `${at}` })),

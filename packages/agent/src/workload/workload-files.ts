@@ -9,7 +9,7 @@ import type { RunStep } from './step-queue.ts';
 
 export interface WorkloadFile {
   readonly name: string;
-  readonly source: ValueSource;
+  readonly sources: readonly ValueSource[];
   readonly format: FileFormat;
 }
 
@@ -21,13 +21,13 @@ export interface WorkloadFile {
 export function listWorkloadFiles({ spiffe, files, hasTokenFile, login }: WorkloadOptions): readonly WorkloadFile[] {
   const field = (name: string, kind: 'svid' | 'token', from: string): WorkloadFile => ({
     name,
-    source: { kind },
+    sources: [{ kind }],
     format: { kind: 'field', field: from },
   });
   const { svidChain, svidKey, bundle, token, socket } = builtInNames;
   if (spiffe === undefined && hasTokenFile && login.kind === 'host')
     throw new TypeError("a workload without spiffe has no token of its own, and never receives the host's");
-  if (spiffe === undefined && files.some(({ source }) => source.kind === 'svid'))
+  if (spiffe === undefined && files.some(({ sources }) => sources.some(({ kind }) => kind === 'svid')))
     throw new TypeError('a file from svid needs spiffe');
   const svidFiles = [
     field(svidChain, 'svid', 'chain'),
@@ -47,7 +47,7 @@ export function listWorkloadFiles({ spiffe, files, hasTokenFile, login }: Worklo
 export interface FileSet {
   readonly files: readonly SavedFile[];
   readonly digest: string;
-  /** Whether every file has the current value of its source. */
+  /** Whether every file has the current values of its sources. */
   readonly isComplete: boolean;
 }
 
@@ -90,9 +90,10 @@ export class FileRenderer {
   ): Promise<FileSet> {
     this.#renderedBytes = 0;
     let isComplete = true;
-    for (const [file, value] of this.#files.map((one) => [one, getValue(one.source)] as const)) {
+    for (const [file, values] of this.#files.map((one) => [one, one.sources.map(getValue)] as const)) {
       signal.throwIfAborted();
-      if (value === undefined || !(await runStep(() => this.#renderFile(file, value)))) isComplete = false;
+      const hasValues = values.every((value) => value !== undefined);
+      if (!hasValues || !(await runStep(() => this.#renderFile(file, values)))) isComplete = false;
     }
     const files = this.#listRendered();
     this.#saved = files;
@@ -111,11 +112,14 @@ export class FileRenderer {
     return this.#files.flatMap(({ name }) => this.#rendered.get(name) ?? []);
   }
 
-  #renderFile(file: WorkloadFile, value: SourceValue): boolean {
+  #renderFile(file: WorkloadFile, values: readonly SourceValue[]): boolean {
     const { name, format } = file;
     try {
       if (this.#renderedBytes > renderedBytesMax) throw new Error('an earlier file of the workload is too large');
-      const { text, encode } = renderFile(format, value.fields);
+      const { text, encode } = renderFile(
+        format,
+        values.map(({ fields }) => fields),
+      );
       const bytes = Buffer.byteLength(text);
       this.#renderedBytes += bytes;
       const others = this.#listRendered().filter((other) => other.name !== name);

@@ -83,9 +83,9 @@ class RunningWorkload implements Workload {
   readonly status = (): WorkloadStatus => {
     const { name, directory, spiffe, reload, files } = this.#options;
     const sources = [
-      ...(spiffe === undefined ? [] : [this.#describeSource('svid', { kind: 'svid' })]),
-      ...(this.#health.has('token') ? [this.#describeSource('token', { kind: 'token' })] : []),
-      ...files.map((file) => this.#describeSource(file.name, file.source)),
+      ...(spiffe === undefined ? [] : [this.#describeItem('svid', [{ kind: 'svid' }])]),
+      ...(this.#health.has('token') ? [this.#describeItem('token', [{ kind: 'token' }])] : []),
+      ...files.map((file) => this.#describeItem(file.name, file.sources)),
     ];
     const tasks = ['directory', ...(spiffe ? ['socket'] : []), ...(reload ? ['reload'] : []), 'revocation'].map(
       (task) => {
@@ -148,9 +148,9 @@ class RunningWorkload implements Workload {
 
   /** The first delivery waits briefly for all files, so that the workload does not start with some of them. */
   #getFirstDeliveryWaitMs(): number {
-    const isPending = ({ source }: WorkloadFile): boolean =>
+    const isPending = (source: ValueSource): boolean =>
       this.#credentials.getValue(source) === undefined && this.#getHealth(getSourceKey(source)).failures === 0;
-    if (this.#delivery !== undefined || !this.#files.some(isPending)) return 0;
+    if (this.#delivery !== undefined || !this.#files.some(({ sources }) => sources.some(isPending))) return 0;
     return this.#startedMs + firstDeliveryWaitMsMax - performance.now();
   }
 
@@ -203,14 +203,16 @@ class RunningWorkload implements Workload {
     await writing;
   }
 
-  #describeSource(name: string, source: ValueSource): ItemStatus {
-    const obtained = this.#getHealth(getSourceKey(source));
-    const rendered = this.#health.get(`file ${name}`);
+  /** An item expires with the first of its sources. */
+  #describeItem(name: string, sources: readonly ValueSource[]): ItemStatus {
+    const obtained = [...new Set(sources.map(getSourceKey))].map((key) => this.#getHealth(key));
+    const healths = obtained.concat(this.#health.get(`file ${name}`) ?? []);
+    const expiries = sources.flatMap((source) => this.#credentials.getValue(source)?.expiresMs ?? []);
     return {
       name,
-      expiresMs: this.#credentials.getValue(source)?.expiresMs,
-      error: obtained.error ?? rendered?.error,
-      failures: obtained.failures + (rendered?.failures ?? 0),
+      expiresMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+      error: healths.find(({ error }) => error !== undefined)?.error,
+      failures: healths.reduce((sum, { failures }) => sum + failures, 0),
     };
   }
 
@@ -218,7 +220,8 @@ class RunningWorkload implements Workload {
   #getHealth(key: string): ItemHealth {
     const known = this.#health.get(key);
     if (known !== undefined) return known;
-    const item = this.#options.files.find(({ source }) => source.kind !== 'svid' && getSourceKey(source) === key)?.name;
+    const hasKey = (source: ValueSource): boolean => source.kind !== 'svid' && getSourceKey(source) === key;
+    const item = this.#options.files.find(({ sources }) => sources.some(hasKey))?.name;
     const fields = { workload: this.#options.name, item: item ?? key.replace(/^file /, '') };
     const health = createLoggedHealth(this.#context.log, fields, () => {
       if (this.#delivery === undefined) this.#loops.directory?.wake(deliveryDelayMs);
