@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
@@ -23,7 +22,7 @@ import { resolveNamespacePath } from './namespace-path.ts';
 import { buildRequestFailure, createConnectionError, createNoResponseError } from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
 import { defaultPort, restrictTokenToAddress } from './token-source.ts';
-import { getErrorCode } from './user-files.ts';
+import { readTextFile } from './text-input.ts';
 
 /** A successful API response. */
 export interface NodeResponse {
@@ -138,7 +137,7 @@ export function readClientCertificate({ certFile, keyFile }: ClientSettings): {
       'a client certificate needs both a certificate file and a key file',
       'Set --client-cert and --client-key.',
     );
-  return { cert: readFile(certFile), key: readFile(keyFile) };
+  return { cert: readTextFile(certFile), key: readTextFile(keyFile) };
 }
 
 const methods: { readonly [O in Operation]: string } = {
@@ -332,18 +331,5 @@ export async function listIfAny(api: ApiClient, path: string, query?: JsonObject
   } catch (error) {
     if (error instanceof CliEmptyResultError) return undefined;
     throw error;
-  }
-}
-
-/** Reads a file, or stdin for `-`. This keeps secrets out of command-line arguments. */
-export async function readFileOrStdin(source: string, readStdin: () => Promise<string>): Promise<string> {
-  return source === '-' ? await readStdin() : readFile(source);
-}
-
-export function readFile(source: string): string {
-  try {
-    return readFileSync(source, 'utf8');
-  } catch (cause) {
-    throw createLocalError(`cannot read the file ${source} (${getErrorCode(cause)})`);
   }
 }

@@ -2,8 +2,8 @@ import { parseEnvFile } from '@lockstep/agent/format/env-file';
 import { FormatError } from '@lockstep/agent/format/variables';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
-import { readFileOrStdin } from './api.ts';
 import { createLocalError } from './failure.ts';
+import { readFileOrStdin } from './text-input.ts';
 
 /**
  * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
@@ -18,7 +18,8 @@ export async function parseKeyValues(
   const values: { [key: string]: Json } = {};
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
-      Object.assign(values, parseFile(await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), readStdin), arg));
+      const text = await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), readStdin);
+      Object.assign(values, parseFile(text.replace(/^\uFEFF/, ''), arg));
       continue;
     }
     const at = arg.indexOf('=');

@@ -2,17 +2,18 @@
 import { homedir } from 'node:os';
 import { stdin } from 'node:process';
 import { createInterface } from 'node:readline/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { promptHidden } from './prompt-hidden.ts';
 import { openUrl } from './open-url.ts';
 import { run } from './program.ts';
 import type { Terminal } from './terminal.ts';
+import { decodeUtf8 } from './text-input.ts';
 
 const terminal: Terminal = {
   print: (line) => process.stdout.write(line),
   printError: (line) => process.stderr.write(line),
   isStdoutTty: process.stdout.isTTY,
-  readStdin: () => text(stdin),
+  readStdin: async (decode = decodeUtf8) => decode(await buffer(stdin), 'stdin'),
   promptHidden: stdin.isTTY ? promptHidden : undefined,
   prompt: stdin.isTTY ? prompt : undefined,
   openUrl,

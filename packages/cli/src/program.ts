@@ -13,6 +13,7 @@ import {
 import { addGlobalOptions, findFixedFormat, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
 import { findFormatSetting } from './settings.ts';
 import type { Terminal } from './terminal.ts';
+import { requireIntactText } from './text-input.ts';
 
 /**
  * Runs one CLI command.
@@ -26,6 +27,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     // Handle `--version` here. As a global option, it would also be matched in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
     if (args[0] === '__complete') return await printCandidates(args.slice(1), terminal);
+    for (const [index, arg] of args.entries()) requireIntactText(arg, 'cmdline', `argument ${index + 1}`);
     const normalized = normalizeLongOptions(args);
     const program = await buildProgram(normalized, terminal, (code) => {
       exitCode = code;

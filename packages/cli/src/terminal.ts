@@ -3,7 +3,8 @@ export interface Terminal {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
   readonly isStdoutTty?: boolean;
-  readonly readStdin: () => Promise<string>;
+  /** By default, input that is not UTF-8 is an error. */
+  readonly readStdin: (decode?: (bytes: Buffer, source: string) => string) => Promise<string>;
   /** Prompts without echoing the input. Undefined if stdin is not a terminal. */
   readonly promptHidden: ((question: string) => Promise<string>) | undefined;
   /** Prompts for one line. Undefined if stdin is not a terminal. */

@@ -1,8 +1,8 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
-import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
+import { readTextFile } from '../text-input.ts';
 
 const ports = { http: 8200, peer: 8201, grpc: 8202 } as const;
 

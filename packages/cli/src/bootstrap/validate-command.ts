@@ -8,13 +8,14 @@ import {
   createRecursiveOption,
   listClusterFiles,
 } from '../declarative/file-options.ts';
-import { clusterFileSections, readClusterFileForPlan, readTextFile } from '../declarative/read-file.ts';
+import { clusterFileSections, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { parseYamlFile } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Findings } from './validate-resources.ts';
+import { readTextFile } from '../text-input.ts';
 
 interface ValidateOptions extends ClusterFileOptions {
   readonly node?: string;

@@ -2,12 +2,12 @@ import type { JsonObject } from '@lockstep/client/client';
 import { listConfigProblems } from '@lockstep/server/node/config-problems';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import { getObjectField } from '@lockstep/contract/json';
-import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml, parseYamlFile } from '../declarative/strict-yaml.ts';
 import type { Terminal } from '../terminal.ts';
 import { readNodeConfigFile } from './node-config-file.ts';
 import { listClusterFileNodes, readNodeConfigFromClusterFile } from './node-from-file.ts';
 import type { Findings } from './validate-resources.ts';
+import { readTextFile } from '../text-input.ts';
 
 type Environment = Terminal['environment'];
 type KeyPath = readonly PropertyKey[];

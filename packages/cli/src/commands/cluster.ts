@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { getObjectArrayField, getObjectField, isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
-import { type NodeResponse, readFileOrStdin } from '../api.ts';
+import { type NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
@@ -12,6 +12,7 @@ import { buildAutopilotCommand } from './cluster-autopilot.ts';
 import { buildBootstrapCommand } from './cluster-bootstrap.ts';
 import { buildRecoverCommand } from './cluster-recover.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {

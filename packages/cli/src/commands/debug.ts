@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { createTarArchive } from '@lockstep/storage/tar';
 import { type Command, Option } from 'commander';
-import { createApiClient, readFileOrStdin } from '../api.ts';
+import { createApiClient } from '../api.ts';
 import { readLocalFiles } from '../bootstrap/node-config-file.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { collectSupportBundle } from '../debug/collect.ts';
@@ -11,6 +11,7 @@ import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 interface Options {
   readonly output?: string;
@@ -63,8 +64,9 @@ async function writeSupportBundle(
   const now = new Date();
   const { output = `lockstep-debug-${now.toISOString().replaceAll(/:|\.\d+/g, '')}.tar.gz` } = options;
   if (existsSync(output)) throw createLocalError(`${output} already exists`, 'Choose another file with --output.');
+  // A log may have any bytes, and only its Lockstep lines are kept.
   const read = async (path: string | undefined): Promise<string | undefined> =>
-    path === undefined ? undefined : await readFileOrStdin(path, terminal.readStdin);
+    path === undefined ? undefined : await readFileOrStdin(path, terminal.readStdin, (bytes) => bytes.toString());
   const { config, file, nodeName } = options;
   const local = await readLocalFiles({ config, file, nodeName, nameOption: '--node-name' }, terminal.printError);
   const [log, metricsToken] = [await read(options.logFile), await read(options.metricsTokenFile)];

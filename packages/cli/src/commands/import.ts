@@ -14,7 +14,7 @@ import { switchAllMounts } from '@lockstep/importer/switch-all';
 import { switchOverMount } from '@lockstep/importer/switch-over';
 import { reportUnsupportedPathsInAuditLog } from '@lockstep/importer/used-paths';
 import { type Command, Option } from 'commander';
-import { createApiClient, readFileOrStdin } from '../api.ts';
+import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
@@ -31,6 +31,7 @@ import {
 import type { Terminal } from '../terminal.ts';
 import { buildImportStatusCommand } from './import-status.ts';
 import { createClientFromSettings } from '../import/create-client.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 interface ImportOptions extends GlobalOptions {
   readonly from?: string;

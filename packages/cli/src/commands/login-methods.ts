@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type NodeResponse, readFileOrStdin } from '../api.ts';
+import { type NodeResponse } from '../api.ts';
 import { getNestedObject } from '../declarative/writable-paths.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
@@ -7,6 +7,7 @@ import { formatValue } from '../output.ts';
 import { loginWithAws } from './login-aws.ts';
 import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 import { loginWithOidc } from './login-oidc.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 /** Logs in with the auth method of the type `method`, in the way that the server describes. */
 export async function loginWithMethod(method: string, input: LoginInput): Promise<NodeResponse> {

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Command } from 'commander';
-import { readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { createLocalError, localErrorExitCode } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 import { getErrorCode } from '../user-files.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 /** Builds the `lockstep policy fmt` command, which needs no server. */
 export function buildPolicyFormatCommand(terminal: Terminal, exitWith: (code: number) => void): Command {

@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
-import { readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, printKeys, formatValue, formatTable, type TableRow } from '../output.ts';
 import { explainLoginFailures } from './auth-explain.ts';
+import { readFileOrStdin } from '../text-input.ts';
 
 const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 

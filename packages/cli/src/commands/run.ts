@@ -8,7 +8,7 @@ import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
-import { createApiClient, readClientCertificate, readFile } from '../api.ts';
+import { createApiClient, readClientCertificate } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -16,6 +16,7 @@ import { createConnectionError } from '../request-failure.ts';
 import { describeTokenSource } from '../token-source.ts';
 import { type ClientSettings, type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { readTextFile } from '../text-input.ts';
 
 interface RunFlags extends GlobalOptions {
   readonly env?: readonly string[];
@@ -86,7 +87,7 @@ function requireIntactCommand(args: readonly string[], { parent }: Command): voi
 
 function readMappings({ env = [], file = [] }: RunFlags): readonly Mapping[] {
   const usesDefault = env.length === 0 && file.length === 0 && existsSync(mappingFileDefault);
-  const files = (usesDefault ? [mappingFileDefault] : file).map((name) => ({ name, text: readFile(name) }));
+  const files = (usesDefault ? [mappingFileDefault] : file).map((name) => ({ name, text: readTextFile(name) }));
   const mappings = parseMappings(files, env);
   if (mappings.length > 0) return mappings;
   throw createLocalError('no secrets are mapped', `Add -env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`);

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isMap, isNode, isScalar } from 'yaml';
@@ -10,6 +9,7 @@ import { mfaEnforcementDefaults, mfaEnforcementFolder, mfaMethodDefaults, mfaMet
 import { requireUniqueResources } from './unique-resources.ts';
 import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
+import { readTextFile } from '../text-input.ts';
 
 /** A resource declared in a cluster file, with its API path and desired fields. */
 export interface DeclaredResource {
@@ -355,12 +355,4 @@ function parseMfaResource(name: string, data: JsonObject, place: string): Declar
   return folder === 'methods'
     ? { kind: 'mfa-method', path: `${mfaMethodFolder}/${rest}`, ...common }
     : { kind: 'mfa-enforcement', path: `${mfaEnforcementFolder}/${rest}`, ...common };
-}
-
-export function readTextFile(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (cause) {
-    throw createLocalError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
-  }
 }

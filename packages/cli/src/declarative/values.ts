@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { CliError, createLocalError } from '../failure.ts';
+import { requireIntactText } from '../text-input.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
 export interface EnvAndFileReferenceSources {
@@ -72,7 +73,7 @@ function resolveReference(
     return generated + randomBytes(generate).toString('base64url').slice(0, generate);
   if (isReference && typeof env === 'string') {
     const found = references.environment[env];
-    if (found !== undefined) return found;
+    if (found !== undefined) return requireIntactText(found, 'environ', `${place}: the variable ${env}`);
     return createLocalError(`${place}: ${name} requires the environment variable ${env}, which is not set`);
   }
   if (!isSecret && generate === undefined) return undefined;

@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
+import { readTextFile, requireIntactText } from '../text-input.ts';
 
 /**
  * Reads the `--secrets` file: fields that Vault does not return, keyed by API path. Values may be `env` or `file`
@@ -13,7 +13,7 @@ export function readImportSecretsFile(
   environment: { readonly [name: string]: string | undefined },
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
-  const input: unknown = parseStrictYaml(file, readText(file)).document.toJS();
+  const input: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
   if (!isJsonObject(input)) throw createLocalError(`${file} must map API paths to fields`);
   return new Map(
     Object.entries(input).map(([path, fields]) => {
@@ -28,18 +28,10 @@ export function readImportSecretsFile(
     if (value === undefined || value === null) throw createLocalError(`${file}: ${name} has no value`);
     if (!isJsonObject(value)) return value;
     const { env, file: source } = value;
-    if (typeof source === 'string') return readText(source).replace(/\n$/, '');
+    if (typeof source === 'string') return readTextFile(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;
     if (found === undefined)
       throw createLocalError(`${file}: ${name} requires an environment variable that is not set`);
-    return found;
-  }
-}
-
-function readText(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (cause) {
-    throw createLocalError(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    return requireIntactText(found, 'environ', `${file}: the variable of ${name}`);
   }
 }
