@@ -18,11 +18,15 @@ export async function buildCliPackage(out: string): Promise<void> {
     description,
     license,
     engines: { node: `>=${cliNodeVersionMin}` },
-    bin: { lockstep: 'bin/lockstep.cjs' },
+    // The first needs a POSIX shell, so Windows uses the second.
+    bin: { lockstep: 'bin/lockstep.cjs', 'lockstep-node': 'bin/lockstep-node.cjs' },
   };
   writeManifest(folder, manifest);
-  cpSync(join(import.meta.dirname, 'lockstep.cjs.txt'), join(folder, manifest.bin.lockstep));
-  chmodSync(join(folder, manifest.bin.lockstep), 0o755);
+  for (const [name, file] of Object.entries(manifest.bin)) {
+    cpSync(join(import.meta.dirname, `${name}.cjs.txt`), join(folder, file));
+    chmodSync(join(folder, file), 0o755);
+  }
+  cpSync(join(import.meta.dirname, 'launch.sh'), join(folder, 'bin/launch.sh'));
   cpSync(join(repositoryRoot, 'LICENSE'), join(folder, 'LICENSE'));
 
   const packageFolder = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/;

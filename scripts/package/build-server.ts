@@ -98,6 +98,7 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
   rmSync(workspace, { recursive: true });
   for (const installed of listInstalledPackages(folder)) adaptManifest(installed, isMinimal);
   cpSync(join(import.meta.dirname, 'lockstep.sh'), join(folder, 'bin/lockstep'));
+  cpSync(join(import.meta.dirname, 'launch.sh'), join(folder, 'bin/launch.sh'));
   cpSync(join(repositoryRoot, 'LICENSE'), join(folder, 'LICENSE'));
   const { name, license, description } = readManifest(repositoryRoot);
   const { version, gitHead } = readReleaseVersion();

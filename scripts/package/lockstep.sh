@@ -1,6 +1,7 @@
 #!/bin/sh
 # Starts Lockstep with the archive's Node.js. The container image has its Node.js on the PATH instead.
 self=$(readlink -f "$0")
+. "${self%/*}/launch.sh"
 here=${self%/*}/..
 node=$here/node/bin/node
 if [ ! -x "$node" ]; then
@@ -20,4 +21,4 @@ server | dev)
   set -- --initial-old-space-size=128 --max-semi-space-size=16 "$@"
   ;;
 esac
-exec "$node" "$@"
+launch "$node" "$@"

@@ -2,8 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { exitPollIntervalMs } from './limits.ts';
 import { isRunning, listDescendants, type ProcessIdentity } from './process-table.ts';
-
-export type Environment = { readonly [name: string]: string | undefined };
+import type { Environment } from './inheritance.ts';
 
 export type CommandResult =
   | { readonly kind: 'exited'; readonly code: number }
@@ -17,9 +16,13 @@ export class CommandProcess {
   readonly result: Promise<CommandResult>;
   #child: ChildProcess | undefined;
 
-  constructor([program = '', ...args]: readonly string[], env: Environment) {
+  /** @param descriptors - The file descriptors above 2 that the command gets, under the same numbers. */
+  constructor([program = '', ...args]: readonly string[], env: Environment, descriptors: readonly number[]) {
+    const stdio = Array.from({ length: Math.max(2, ...descriptors) + 1 }, (_, descriptor) =>
+      descriptor <= 2 || descriptors.includes(descriptor) ? descriptor : 'ignore',
+    );
     this.result = new Promise<CommandResult>((resolve, reject) => {
-      const child = spawn(program, args, { env, stdio: 'inherit' });
+      const child = spawn(program, args, { env, stdio });
       this.#child = child;
       // An error of a running process only means that a signal could not be sent.
       child.on('error', (error) => child.pid === undefined && reject(error));

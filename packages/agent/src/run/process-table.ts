@@ -31,9 +31,15 @@ export function isInForeground(): boolean {
   return readStatus('self')?.isInForeground ?? [0, 1, 2].some((fd) => isatty(fd));
 }
 
+/** Returns whether this process has a controlling terminal, with the fallback of `isInForeground`. */
+export function hasTerminal(): boolean {
+  return readStatus('self')?.hasTerminal ?? isInForeground();
+}
+
 interface ProcessStatus extends ProcessIdentity {
   readonly parentPid: number;
   readonly isZombie: boolean;
+  readonly hasTerminal: boolean;
   readonly isInForeground: boolean;
 }
 
@@ -43,12 +49,13 @@ function readStatus(name: string): ProcessStatus | undefined {
     const text = readFileSync(`/proc/${name}/stat`, 'utf8');
     // The second field is the program's name in parentheses, which may contain any character.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-    const [state, parent, group, , , foregroundGroup] = fields;
+    const [state, parent, group, , terminal, foregroundGroup] = fields;
     return {
       pid: Number.parseInt(text, 10),
       startTime: fields[19] ?? '',
       parentPid: Number(parent),
       isZombie: state === 'Z',
+      hasTerminal: terminal !== '0',
       // Both are 0 if the groups lie outside this PID namespace.
       isInForeground: group === foregroundGroup,
     };

@@ -1,22 +1,25 @@
+import { closeSync } from 'node:fs';
+import { constants } from 'node:os';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { openSession } from '../login/session.ts';
 import { openSource, type Source } from '../sources/source.ts';
-import { CommandProcess, type CommandResult, type Environment } from './command-process.ts';
+import { CommandProcess, type CommandResult } from './command-process.ts';
 import { buildVariables } from './environment.ts';
+import { ignoreSignalsIn, type Inheritance, restoreOpenFilesLimit } from './inheritance.ts';
 import { cleanupTimeoutMs, warningIntervalMs } from './limits.ts';
 import { type Mapping, MappingError } from './mappings.ts';
-import { isInForeground } from './process-table.ts';
+import { isFromTerminal, isStopSignal, listForwardedSignals } from './signals.ts';
 
 export interface RunOptions {
   readonly connection: ClientOptions;
   readonly mappings: readonly Mapping[];
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** The command's other variables. A secret replaces a variable of the same name. */
-  readonly environment: Environment;
+  /** A secret replaces an inherited variable of the same name. */
+  readonly inheritance: Inheritance;
   /** If set, the command is restarted when a variable changes. */
   readonly restart: { readonly pollIntervalMs: number; readonly stopTimeoutMs: number } | undefined;
   /** Receives warnings and notices, which contain no secrets. */
@@ -24,12 +27,6 @@ export interface RunOptions {
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
 }
-
-const forwardedSignals = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
-/** Signals that a terminal sends to every process in the foreground, and so to the command as well. */
-const terminalSignals: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT', 'SIGWINCH']);
-/** Signals after which the command is not restarted. */
-const stopSignals: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT', 'SIGTERM']);
 
 /**
  * Runs a command with secrets in its environment, and passes this process's signals on to it. Leases are renewed while
@@ -42,6 +39,7 @@ const stopSignals: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT', 'SIGTERM'
 export async function runWithSecrets(options: RunOptions): Promise<CommandResult> {
   const run = new Run(options);
   const onSignal = (signal: NodeJS.Signals): void => run.handleSignal(signal);
+  const forwardedSignals = listForwardedSignals();
   for (const signal of forwardedSignals) process.on(signal, onSignal);
   try {
     return (await run.openSources()) ?? (await run.supervise());
@@ -80,9 +78,10 @@ class Run {
   }
 
   handleSignal(signal: NodeJS.Signals): void {
-    if (stopSignals.has(signal) || (signal === 'SIGHUP' && this.#process === undefined)) this.#stopSignal ??= signal;
+    const isIgnored = this.#options.inheritance.ignoredSignals.includes(constants.signals[signal]);
+    if (!isIgnored && isStopSignal(signal, { hasStarted: this.#process !== undefined })) this.#stopSignal ??= signal;
     if (this.#process !== undefined) {
-      if (!terminalSignals.has(signal) || !isInForeground()) this.#process.send(signal);
+      if (!isFromTerminal(signal)) this.#process.send(signal);
     } else if (this.#stopSignal !== undefined) {
       this.#startCancelled.abort();
       // A request that may create a lease gets time to finish, so that the lease can be revoked.
@@ -122,13 +121,22 @@ class Run {
 
   /** Runs the command until it ends for a reason other than a restart. */
   async supervise(): Promise<CommandResult> {
-    const { command, environment, log } = this.#options;
+    const { inheritance, restart, log } = this.#options;
+    const { environment, descriptors } = inheritance;
+    const command = ignoreSignalsIn(this.#options.command, inheritance);
     this.#variables = this.#buildVariables();
     for (const [path, source] of this.#sources)
       if (Object.values(source.revealFields()).every((value) => value === null)) log(`${path} has no fields`);
     this.#keepTokenAlive();
+    restoreOpenFilesLimit(inheritance);
     for (;;) {
-      this.#process = new CommandProcess(command, { ...environment, ...Object.fromEntries(this.#variables) });
+      this.#process = new CommandProcess(
+        command,
+        { ...environment, ...Object.fromEntries(this.#variables) },
+        descriptors,
+      );
+      // The other end of a pipe must see it close when the command closes it.
+      if (restart === undefined) for (const descriptor of descriptors) closeSync(descriptor);
       const result = await this.#process.result;
       if (this.#restarting === undefined) return result;
       await this.#restarting;

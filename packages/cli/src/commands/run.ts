@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import type { CommandResult, Environment } from '@lockstep/agent/run/command-process';
+import type { CommandResult } from '@lockstep/agent/run/command-process';
+import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
 import { type Mapping, MappingError, parseMappings } from '@lockstep/agent/run/mappings';
 import { type RunOptions, runWithSecrets } from '@lockstep/agent/run/run-with-secrets';
 import type { HttpClientOptions } from '@lockstep/client/http-client';
@@ -61,14 +62,17 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       const settings = resolveClientSettings(flags, terminal);
       // A closed terminal or pipe must not end this process before it has revoked its leases.
       process.stderr.on('error', () => undefined);
+      const log = (message: string): void => terminal.printError(`lockstep: ${message}\n`);
+      const inherited = parseInheritance(terminal.environment, log);
+      const environment = flags.keepToken === true ? inherited.environment : removeTokens(inherited.environment);
       try {
         const result = await runWithSecrets({
           command: args,
           mappings: readMappings(flags),
           restart: parseRestart(flags),
           connection: toConnection(settings),
-          environment: flags.keepToken === true ? terminal.environment : removeTokens(terminal.environment),
-          log: (message) => terminal.printError(`lockstep: ${message}\n`),
+          inheritance: { ...inherited, environment },
+          log,
           now: Date.now,
         });
         exitWith(finishLike(result, args[0] ?? ''));
