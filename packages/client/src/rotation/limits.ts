@@ -35,3 +35,5 @@ export const leaseCheckDelayAfterAuthErrorMs = 1_000;
 export const misdatedRenewalDelayMs = 300_000;
 /** Maximum signatures that are checked to find a chain's roots. A bundle can hold hundreds of roots with one name. */
 export const candidateRootsMax = 16;
+/** Interval at which a long timer reads the wall clock. It bounds the delay of a renewal that fell due during a suspend. */
+export const wallClockCheckIntervalMs = 15_000;

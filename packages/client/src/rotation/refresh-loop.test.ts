@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { FakeClock } from './fake-clock.fixture.ts';
 import { pickRenewalDelayMs, RefreshLoop } from './refresh-loop.ts';
 
@@ -43,4 +43,21 @@ test('runs once more after being woken during a run, and never after stop', asyn
   loop.wake();
   await clock.advance(120_000);
   expect(finishers).toHaveLength(2);
+});
+
+test('runs soon after a suspend during which its time has passed', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let runs = 0;
+  const loop = new RefreshLoop({ action: 'renew', run: async () => ++runs * 3_600_000 }, 1_800_000);
+  await vi.advanceTimersByTimeAsync(600_000);
+  expect(runs).toBe(0);
+  vi.setSystemTime(Date.now() + 1_300_000);
+  await vi.advanceTimersByTimeAsync(16_000);
+  expect(runs).toBe(1);
+  // A clock that is set back postpones nothing.
+  vi.setSystemTime(Date.now() - 86_400_000);
+  await vi.advanceTimersByTimeAsync(3_600_000);
+  expect(runs).toBe(2);
+  await loop.stop();
 });

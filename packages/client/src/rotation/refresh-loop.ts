@@ -7,6 +7,7 @@ import {
   retryDelayMsMax,
   timerDelayMsMax,
   misdatedRenewalDelayMs,
+  wallClockCheckIntervalMs,
 } from './limits.ts';
 
 export interface BackgroundOptions {
@@ -132,9 +133,21 @@ export function invokeCallbackCatchingErrors(callback: () => unknown, onFailure:
   new Promise((resolve) => resolve(callback())).catch(onFailure);
 }
 
-/** Starts a timer that does not keep the process alive, and returns a function that cancels it. */
+/**
+ * Starts a timer that does not keep the process alive, and returns a function that cancels it. The monotonic clock stands still
+ * while a machine is suspended, so the timer also fires when the wall clock has passed its time.
+ */
 function scheduleUnreferenced(ms: number, work: () => void): () => void {
-  const timer = setTimeout(work, ms).unref();
+  const [wallDueMs, monotonicDueMs] = [Date.now() + ms, performance.now() + ms];
+  const check = (): void => {
+    timer = start(Math.max(0, Math.min(wallDueMs - Date.now(), monotonicDueMs - performance.now())));
+  };
+  const start = (delayMs: number): NodeJS.Timeout =>
+    (delayMs > wallClockCheckIntervalMs
+      ? setTimeout(check, wallClockCheckIntervalMs)
+      : setTimeout(work, delayMs)
+    ).unref();
+  let timer = start(ms);
   return () => clearTimeout(timer);
 }
 
