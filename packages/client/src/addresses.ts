@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { ClientOptions } from './client.ts';
 
@@ -28,6 +28,18 @@ export function parseAddress(text: string, defaultPort: number): Address {
 /** Returns the CA certificate from `caPem`, or reads it from `caFile`. */
 export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
   return options.caPem ?? (options.caFile === undefined ? undefined : readFileSync(options.caFile, 'utf8'));
+}
+
+/** Reads the CA certificates again. Returns undefined if the file is missing, is being written, or can be read only once. */
+export function reloadCaPem(options: ClientOptions): string | undefined {
+  try {
+    if (options.caFile !== undefined && statSync(options.caFile).isFIFO()) return undefined;
+    const pem = loadCaPem(options);
+    // With an empty text, Node.js would trust the system's CAs.
+    return pem?.includes('-----END ') === true ? pem : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The PEM values for a TLS connection to a node. */

@@ -1,6 +1,6 @@
 import { parseResponseJson } from './parse-json.ts';
 import { listAddresses } from './address-selector.ts';
-import { loadTlsMaterial, parseAddress } from './addresses.ts';
+import { loadTlsMaterial, parseAddress, reloadCaPem } from './addresses.ts';
 import {
   discardStaleResult,
   type RequestAttemptResult,
@@ -26,6 +26,7 @@ import {
   type HttpNodeConnectionPool,
   type HttpRequest,
   openHttpNodeConnectionPool,
+  setTrustedCa,
 } from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 
@@ -59,9 +60,14 @@ export function openHttpClient(options: HttpClientOptions): Client {
   ): Promise<RequestAttemptResult<Data>> => {
     const node = nodes[attemptContext.address];
     if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
-    const exchange = (): Promise<HttpRequestResult> => sendHttpRequest(node, buildHttpRequest(request, attemptContext));
+    const isConnected = Object.keys(node.agent.freeSockets).length > 0;
+    const exchange = (): Promise<HttpRequestResult> => {
+      // The nodes may have moved to another CA since the last connection.
+      if (!isConnected) setTrustedCa(node, reloadCaPem(options));
+      return sendHttpRequest(node, buildHttpRequest(request, attemptContext));
+    };
     // An overloaded node refuses new connections, but serves the established ones.
-    const backoff = Object.keys(node.agent.freeSockets).length > 0 ? undefined : backoffs[attemptContext.address];
+    const backoff = isConnected ? undefined : backoffs[attemptContext.address];
     const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
     const result = parseResponse<Data>(response, node, request);
     if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;

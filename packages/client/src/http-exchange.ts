@@ -34,6 +34,11 @@ export function openHttpNodeConnectionPool(address: Address, tls: TlsSettings): 
   return { address, agent };
 }
 
+/** Makes new connections of the pool trust `ca`. They resume no TLS session that was verified with another. */
+export function setTrustedCa({ agent }: HttpNodeConnectionPool, ca: string | undefined): void {
+  if (ca !== undefined && agent instanceof TlsAgent) agent.options.ca = ca;
+}
+
 /** An IP address is verified, but not sent as SNI (RFC 6066, section 3). */
 function buildServerNameOptions(name: string): Pick<ConnectionOptions, 'servername' | 'checkServerIdentity'> {
   if (isIP(name) === 0) return { servername: name };
