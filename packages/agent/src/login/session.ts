@@ -29,7 +29,7 @@ export function openSession(client: Client, options: SessionOptions): Authentica
   const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
   let { savedToken } = options;
   const adoptGivenToken = createTokenAdopter(client);
-  const send = async (data: JsonObject): Promise<Outcome> => {
+  const send = async (): Promise<Outcome> => {
     if (login.method === 'token') return await adoptGivenToken(await login.token());
     if (savedToken !== undefined) {
       const outcome = await adoptToken(client, savedToken.revealText());
@@ -37,6 +37,8 @@ export function openSession(client: Client, options: SessionOptions): Authentica
       savedToken = undefined;
       if (outcome.kind === 'applied') return outcome;
     }
+    // The credentials are read only now, because a used secret ID may have been deleted.
+    const data = await buildLoginFields(login);
     const outcome = await request('write', path, data);
     return outcome.kind === 'applied'
       ? outcome
@@ -49,10 +51,7 @@ export function openSession(client: Client, options: SessionOptions): Authentica
     const own = openHttpClient({ ...connection, certPem: await login.certificate(), keyPem: await login.key() });
     return await own.request(operation, target, ...rest).finally(own.close);
   };
-  const session = createAuthenticatedClient(
-    { ...client, request },
-    { path, data: () => buildLoginFields(login), send, onError, onToken },
-  );
+  const session = createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken });
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }
 
