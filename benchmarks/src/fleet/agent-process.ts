@@ -22,6 +22,8 @@ export interface FleetCounts {
   readonly certified: number;
   /** Workloads with the current version of the secret. */
   readonly informed: number;
+  /** Workloads with a database account. */
+  readonly leased: number;
   /** Agents whose subscription is open. */
   readonly subscribed: number;
   readonly svids: number;
@@ -59,6 +61,7 @@ function count(agents: readonly SimulatedAgent[], { secretVersion, bundle }: Fle
   return {
     certified: sum((record) => record.bundle === bundle),
     informed: sum((record) => record.secretVersion === secretVersion),
+    leased: sum((record) => record.hasLease),
     subscribed: agents.reduce((total, { context }) => total + context.changes.connectedCount, 0),
     svids: sum((record) => record.svidCount),
     lapses: sum((record) => record.lapseCount),

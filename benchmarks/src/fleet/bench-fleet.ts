@@ -1,5 +1,6 @@
 // Measures a cluster under a fleet of agents: a cold start, a changed secret, steady renewal, a killed leader and a taint.
 import type { Client, JsonObject } from '@lockstep/client/client';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
@@ -17,6 +18,7 @@ interface FleetOptions {
   readonly agents: number;
   readonly workloads: number;
   readonly readers: number;
+  readonly leases: number;
   readonly processes: number;
   readonly ttlSeconds: number;
 }
@@ -27,16 +29,19 @@ export const fleetBenchmark: Benchmark = {
     --agents 1000     number of agents
     --workloads 10    workloads of each agent, each with an SVID
     --readers 1       how many of them also log in and read a secret
+    --leases N        how many of the readers also hold a PostgreSQL account, whose lease they look up each minute (default: none)
     --processes 2     processes that simulate the agents
     --ttl 120         lifetime of an SVID in seconds. The steady rate is measured for half of it, in which each is renewed once
 `,
-  options: ['agents', 'workloads', 'readers', 'processes', 'ttl'],
+  options: ['agents', 'workloads', 'readers', 'leases', 'processes', 'ttl'],
   run: (args, report) => {
     const workloads = args.count('workloads', 10, 100);
+    const readers = args.count('readers', 1, workloads);
     const options = {
       agents: args.count('agents', 1_000, 4_000),
       workloads,
-      readers: args.count('readers', 1, workloads),
+      readers,
+      leases: args.has('leases') ? args.count('leases', 1, readers) : 0,
       processes: args.count('processes', 2, 64),
       ttlSeconds: args.count('ttl', 120, 3_600),
     };
@@ -50,6 +55,7 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
   const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
   const logins = await configureCluster(root, options);
+  if (options.leases > 0) await configureDatabase(root, resources);
   const phases = new FleetPhases({ cluster, root, fleet, options });
   const measure = async (name: string, run: () => Promise<object>): Promise<object> => {
     const before = await readCosts(cluster, fleet);
@@ -86,10 +92,11 @@ class FleetPhases {
 
   constructor(parts: FleetParts) {
     this.#parts = parts;
-    const { agents, workloads, readers } = parts.options;
+    const { agents, workloads, readers, leases } = parts.options;
     this.#goals = {
       certificates: ['all_certificates_seconds', 'certified', agents * workloads],
       secrets: ['all_secrets_seconds', 'informed', agents * readers],
+      leases: ['all_leases_seconds', 'leased', agents * leases],
       subscriptions: ['all_subscribed_seconds', 'subscribed', agents],
     } as const;
   }
@@ -103,7 +110,8 @@ class FleetPhases {
     const { cluster, fleet, options } = this.#parts;
     const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.caFile, deadlineMs };
     const startedMs = performance.now();
-    await fleet.start({ connection, workloads: options.workloads, readers: options.readers }, logins);
+    const { workloads, readers, leases } = options;
+    await fleet.start({ connection, workloads, readers, leases }, logins);
     return await fleet.timeGoals(Object.values(this.#goals), startedMs);
   }
 
@@ -163,6 +171,9 @@ path "sys/events/subscribe/*" { capabilities = ["read"] }
 ${['spiffe/trust_bundle/web', 'secret/data/fleet']
   .map((path) => `path "${path}" {\n  capabilities = ["list", "subscribe"]\n  subscribe_event_types = ["*"]\n}`)
   .join('\n')}`;
+const workloadPolicy = `
+path "secret/data/fleet" { capabilities = ["read"] }
+path "database/creds/fleet" { capabilities = ["read"] }`;
 const setupConcurrency = 32;
 
 /** Creates the mounts and policies, and an AppRole role for each agent, so that each has an entity of its own. */
@@ -174,7 +185,7 @@ async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptio
   const template = '/host/{{identity.entity.id}}/{{workload.name}}';
   await write('spiffe/role/hosts', { template, allowed_workloads: '*', ttl: ttlSeconds });
   await write('sys/policies/acl/hosts', { policy: hostPolicy });
-  await write('sys/policies/acl/workloads', { policy: 'path "secret/data/fleet" { capabilities = ["read"] }' });
+  await write('sys/policies/acl/workloads', { policy: workloadPolicy });
   for (const type of ['approle', 'spiffe']) await write(`sys/auth/${type}`, { type });
   await write('auth/spiffe/config', {
     trust_domain: 'example.org',
@@ -194,6 +205,26 @@ async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptio
   };
   await Promise.all(Array.from({ length: setupConcurrency }, createRoles));
   return logins;
+}
+
+/** Starts PostgreSQL, and creates a role whose leases need no renewal during the run. */
+async function configureDatabase(root: Client, resources: AsyncDisposableStack): Promise<void> {
+  const postgresql = await startDevPostgresql(18_400);
+  if ('missing' in postgresql) throw new Error(`cannot start PostgreSQL: ${postgresql.missing}`);
+  resources.defer(() => postgresql.stop());
+  const connection = {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${postgresql.port}/postgres?sslmode=disable`,
+    allowed_roles: 'fleet',
+  };
+  const role = {
+    db_name: 'fleet',
+    creation_statements: `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`,
+    default_ttl: '24h',
+  };
+  await requestOrThrow(root, ['write', 'sys/mounts/database', { type: 'database' }]);
+  await requestOrThrow(root, ['write', 'database/config/fleet', { ...connection, ...postgresql.login }]);
+  await requestOrThrow(root, ['write', 'database/roles/fleet', role]);
 }
 
 /** Cumulative costs by name, for each running process. */

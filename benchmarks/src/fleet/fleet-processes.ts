@@ -36,6 +36,7 @@ export class FleetProcesses {
     return {
       certified: sum('certified'),
       informed: sum('informed'),
+      leased: sum('leased'),
       subscribed: sum('subscribed'),
       svids: sum('svids'),
       lapses: sum('lapses'),

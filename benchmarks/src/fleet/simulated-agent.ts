@@ -12,6 +12,8 @@ export interface FleetSettings {
   readonly workloads: number;
   /** How many of the workloads also log in with their SVID, and read `secret/fleet`. */
   readonly readers: number;
+  /** How many of the readers also hold a database account. */
+  readonly leases: number;
 }
 
 export interface AgentLogin {
@@ -29,6 +31,7 @@ export interface WorkloadRecord {
   /** The trust bundle in PEM, at the time that the SVID arrived. */
   bundle: string;
   secretVersion: number;
+  hasLease: boolean;
   failureCount: number;
   /** The last error, until the workload has recovered from it. */
   error?: string | undefined;
@@ -40,8 +43,9 @@ export interface SimulatedAgent {
 }
 
 const secretSource = { kind: 'secret', path: 'secret/fleet' } as const;
+const accountSource = { kind: 'secret', path: 'database/creds/fleet' } as const;
 
-/** Starts the agent's own code for connections, logins, renewal, subscriptions and reports. It writes no files and opens no sockets. */
+/** Starts the agent's own code for connections, logins, renewal, lease checks, subscriptions and reports. It writes no files and opens no sockets. */
 export function startSimulatedAgent(settings: FleetSettings, { name, roleId, secretId }: AgentLogin): SimulatedAgent {
   // `lockstep agent` also starts at a random address.
   const connection = { ...settings.connection, addresses: shuffle(settings.connection.addresses, Math.random) };
@@ -49,12 +53,14 @@ export function startSimulatedAgent(settings: FleetSettings, { name, roleId, sec
   const login = { method: 'approle', roleId: () => roleId, secretId: () => secretId } as const;
   const host = openSession(context.client, { connection, login, onError: () => undefined });
   const records = Array.from({ length: settings.workloads }, (_, index) =>
-    startWorkload(context, buildOptions(host, `workload-${index}`, index < settings.readers)),
+    startWorkload(context, buildOptions(host, index, settings)),
   );
   return { context, records };
 }
 
-function buildOptions(host: HostSession, name: string, isReader: boolean): WorkloadOptions {
+function buildOptions(host: HostSession, index: number, { readers, leases }: FleetSettings): WorkloadOptions {
+  const name = `workload-${index}`;
+  const sources = [...(index < readers ? [secretSource] : []), ...(index < leases ? [accountSource] : [])];
   return {
     name,
     directory: '',
@@ -62,7 +68,7 @@ function buildOptions(host: HostSession, name: string, isReader: boolean): Workl
     access: { kind: 'agent' },
     login: { kind: 'host', host },
     spiffe: { mount: 'spiffe', role: 'hosts', workload: { name } },
-    files: isReader ? [{ name: 'fleet.json', sources: [secretSource], format: { kind: 'json' } }] : [],
+    files: sources.map((source, at) => ({ name: `${at}.json`, sources: [source], format: { kind: 'json' } })),
     hasTokenFile: false,
   };
 }
@@ -74,6 +80,7 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
     lapseCount: 0,
     bundle: '',
     secretVersion: 0,
+    hasLease: false,
     failureCount: 0,
   };
   let chain = '';
@@ -87,6 +94,7 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
     onChange: () => {
       credentials.bundleHolder.confirm(credentials.getBundleSequences());
       record.secretVersion = Number(credentials.getValue(secretSource)?.fields['version'] ?? 0);
+      record.hasLease = credentials.getValue(accountSource) !== undefined;
       const identity = credentials.getSpiffeIdentity();
       if (identity === undefined || identity.chainPem === chain) return;
       chain = identity.chainPem;
