@@ -22,13 +22,14 @@ afterAll(async () => {
   await cluster.close();
 });
 
-/** Opens a source whose timers fire only when the test calls `refresh`. */
+/** Opens a source whose timers fire only when the test calls `refresh`. `renew` first lets over half an hour pass. */
 async function open(requester: SourceClient, path: string, options: Partial<SourceOptions> = {}) {
   const timers = new Map<() => void, number>();
   const errors: string[] = [];
+  let offsetMs = 0;
   const source = await openSource(requester, {
     path,
-    now: Date.now,
+    now: () => Date.now() + offsetMs,
     onChange: () => undefined,
     onError: ({ message }) => void errors.push(message),
     schedule: (ms, work) => {
@@ -42,7 +43,11 @@ async function open(requester: SourceClient, path: string, options: Partial<Sour
     [...timers.keys()][0]?.();
     await expect.poll(() => timers.size, { interval: 5 }).toBe(1);
   };
-  return { source, errors, refresh, getDelayMs };
+  const renew = (): Promise<void> => {
+    offsetMs += 34 * 60_000;
+    return refresh();
+  };
+  return { source, errors, refresh, renew, getDelayMs };
 }
 
 function logIn(login: LoginMethod, savedToken?: Secret): AuthenticatedClient {
@@ -129,12 +134,12 @@ describe('a source without a lease', () => {
 describe('a source with a lease', () => {
   it('renews it, replaces it when a renewal grants less, and revokes both', async () => {
     const path = await cluster.createRole('replaced');
-    const { source, errors, refresh } = await open(cluster.admin, path);
+    const { source, errors, renew } = await open(cluster.admin, path);
     const first = source.revealFields();
-    await refresh();
+    await renew();
     expect(source.revealFields()).toBe(first);
     await cluster.createRole('replaced', { default_ttl: '30m' });
-    await refresh();
+    await renew();
     expect(source.revealFields()).not.toEqual(first);
     await Promise.all([cluster.query(first), cluster.query(source.revealFields())]);
     await source.close({ revoke: true });
@@ -143,12 +148,69 @@ describe('a source with a lease', () => {
 
   it('warns once, and keeps the lease, if nobody can receive a new one', async () => {
     const path = await cluster.createRole('kept');
-    const { errors, refresh } = await open(cluster.admin, path, { onChange: undefined });
+    const { errors, renew } = await open(cluster.admin, path, { onChange: undefined });
     await cluster.createRole('kept', { default_ttl: '30m' });
-    await refresh();
-    await refresh();
+    await renew();
+    await renew();
     expect(errors).toEqual([expect.stringMatching(/^cannot extend the lease from database\/creds\/kept beyond 2/)]);
     expect(await cluster.listLeases(path)).toHaveLength(1);
+  });
+
+  const lookUp = async (id: string | undefined) => await cluster.write('sys/leases/lookup', { lease_id: id });
+
+  it('looks it up in each poll interval without a write, and replaces it after a revocation', async () => {
+    const path = await cluster.createRole('checked');
+    const { source, errors, refresh, getDelayMs } = await open(logIn(await createAppRole('checked', path)), path);
+    const { leaseId } = source;
+    await refresh();
+    expect(getDelayMs()).toSatisfy((ms: number) => ms >= 48_000 && ms <= 60_000);
+    expect(await lookUp(source.leaseId)).toMatchObject({ id: leaseId, last_renewal: null });
+    await cluster.write('sys/leases/revoke', { lease_id: leaseId });
+    await refresh();
+    await cluster.query(source.revealFields());
+    expect(errors).toEqual([]);
+  });
+
+  it('replaces it while its revocation keeps failing', async () => {
+    const path = await cluster.createRole('stuck', { revocation_statements: 'SELECT 1 / 0' });
+    const { source, refresh } = await open(cluster.admin, path);
+    const { leaseId } = source;
+    await cluster.write('sys/leases/revoke', { lease_id: leaseId, sync: false });
+    await refresh();
+    expect(source.leaseId).not.toBe(leaseId);
+  });
+
+  it('renews it early if the cluster has an earlier expiry, as after a restore', async () => {
+    const { source, refresh } = await open(cluster.admin, await cluster.createRole('shortened'));
+    const { leaseId } = source;
+    await cluster.write('sys/leases/renew', { lease_id: leaseId, increment: 600 });
+    await refresh();
+    expect((await lookUp(leaseId))['ttl']).toBeGreaterThan(600);
+    expect(source.leaseId).toBe(leaseId);
+  });
+
+  it('reports its revocation if nobody can receive a new one', async () => {
+    const { source, errors, refresh } = await open(cluster.admin, await cluster.createRole('lost'), {
+      onChange: undefined,
+    });
+    await cluster.write('sys/leases/revoke', { lease_id: source.leaseId });
+    await refresh();
+    expect(errors).toEqual([expect.stringMatching(/^cannot extend the lease .*: invalid lease/)]);
+    expect(source.expiresAtMs).toBeLessThanOrEqual(Date.now());
+  });
+
+  it('keeps it until its renewal if no policy allows the lookup', async () => {
+    const path = await cluster.createRole('blind');
+    const token = await cluster.createToken({
+      policies: [await cluster.createPolicy('blind', [path])],
+      no_default_policy: true,
+    });
+    const blind = openHttpClient({ ...cluster.connection, token });
+    onTestFinished(blind.close);
+    const { errors, refresh, getDelayMs } = await open(blind, path);
+    await refresh();
+    expect(getDelayMs()).toBeGreaterThan(20 * 60_000);
+    expect([(await cluster.listLeases(path)).length, errors]).toEqual([1, []]);
   });
 
   it('resumes it only with the same token, and ends it with only the default policy', async () => {

@@ -54,7 +54,7 @@ export class HostLogin {
 
   status(): ItemStatus {
     const { error, failures } = this.#health;
-    return { name: 'login', expiresMs: this.#session.current?.expiresMs, error, failures };
+    return { name: 'login', expiresMs: this.#session.client.getTokenExpiresMs(), error, failures };
   }
 
   async stop(): Promise<void> {

@@ -27,6 +27,7 @@ export type DirectoryAccess =
 export type FileContents = ReadonlyMap<string, string | Uint8Array>;
 
 const currentLink = '..data';
+const hiddenName = /^\.\.[\da-f]{16}$/;
 const directoryModes = { agent: 0o700, group: 0o750, everyone: 0o755 } as const;
 
 /**
@@ -64,6 +65,26 @@ export async function publishFiles(path: string, access: DirectoryAccess, files:
   for (const name of files.keys())
     if (readLink(join(path, name)) !== `${currentLink}/${name}`) replaceLink(path, name, `${currentLink}/${name}`);
   removeFileLinks(path, files);
+}
+
+/**
+ * Returns a text for each of `names` that differs after the file has been replaced or edited. It omits a file that readers cannot
+ * reach. It follows no link, and never throws.
+ */
+export function readFileStamps(path: string, names: readonly string[]): ReadonlyMap<string, string> {
+  const stamps = new Map<string, string>();
+  try {
+    const generation = readLink(join(path, currentLink)) ?? '';
+    if (!hiddenName.test(generation) || !lstatSync(join(path, generation)).isDirectory()) return stamps;
+    for (const name of names) {
+      const stats = lstatSync(join(path, generation, name), { throwIfNoEntry: false });
+      if (stats !== undefined && readLink(join(path, name)) === `${currentLink}/${name}`)
+        stamps.set(name, `${generation} ${stats.ino} ${stats.size} ${stats.mtimeMs}`);
+    }
+  } catch {
+    // The next write reports why the directory cannot be used.
+  }
+  return stamps;
 }
 
 /** Deletes what `publishFiles` has written, and then the directory, unless it is a mount point or has other entries. */
@@ -104,7 +125,7 @@ const createHiddenName = (): string => `..${randomBytes(8).toString('hex')}`;
 /** Deletes the generations other than `kept`, and the temporary links of an interrupted call. */
 function removeGenerations(path: string, kept: string | undefined): void {
   for (const entry of readdirSync(path, { withFileTypes: true })) {
-    if (!/^\.\.[\da-f]{16}$/.test(entry.name) || entry.name === kept) continue;
+    if (!hiddenName.test(entry.name) || entry.name === kept) continue;
     if (entry.isDirectory()) OpenDirectory.remove(join(path, entry.name));
     else unlinkSync(join(path, entry.name));
   }

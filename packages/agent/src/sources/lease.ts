@@ -10,6 +10,8 @@ export interface Lease {
   readonly expiresAtMs: number;
   /** Digest of the token that created the lease. The lease ends with that token. */
   readonly owner: string;
+  /** Absent in the state of an earlier version. */
+  readonly isRenewable?: boolean;
 }
 
 /** What a source needs to continue with its leases in another process. */
@@ -33,9 +35,37 @@ export async function revokeLease(client: Pick<Client, 'request'>, id: string): 
   if (revoked.kind === 'unknown' || revoked.code !== 'denied') throw new RequestError(revoked);
   const shortened = await client.request('write', 'sys/leases/renew', { lease_id: id, increment: 1 });
   if (shortened.kind === 'applied') return;
-  const found = await client.request('write', 'sys/leases/lookup', { lease_id: id });
-  const hasEnded = found.kind === 'applied' ? found.data['ttl'] === 0 : isUnknownLease(found);
-  if (!hasEnded) throw new RequestError(revoked);
+  if ((await lookUpLease(client, { id, isRenewable: false })).kind !== 'ended') throw new RequestError(revoked);
+}
+
+/** What the cluster knows about a lease. */
+export type LeaseState =
+  | { readonly kind: 'valid'; readonly ttlSeconds: number }
+  /** The lease has expired, is revoked, or was lost in a restore. */
+  | { readonly kind: 'ended' }
+  /** The token is valid, but no policy allows the lookup. */
+  | { readonly kind: 'forbidden' }
+  /** The cluster has refused the token. */
+  | { readonly kind: 'unauthenticated' }
+  | { readonly kind: 'unknown' };
+
+/** Looks up a lease. Unlike a renewal, the lookup writes nothing to the cluster's log and calls no database. */
+export async function lookUpLease(
+  client: Pick<Client, 'request'>,
+  { id, isRenewable = true }: Pick<Lease, 'id' | 'isRenewable'>,
+  signal?: AbortSignal,
+): Promise<LeaseState> {
+  const options = { idempotencyKeys: 'none', signal } as const;
+  const outcome = await client.request('write', 'sys/leases/lookup', { lease_id: id }, options);
+  if (outcome.kind === 'applied') {
+    const { ttl, renewable } = outcome.data;
+    // A lease keeps its TTL while its revocation is pending, but is no longer renewable.
+    if (ttl === 0 || (isRenewable && renewable === false)) return { kind: 'ended' };
+    return typeof ttl === 'number' ? { kind: 'valid', ttlSeconds: ttl } : { kind: 'unknown' };
+  }
+  if (isUnknownLease(outcome)) return { kind: 'ended' };
+  if (outcome.kind === 'unknown' || outcome.code !== 'denied') return { kind: 'unknown' };
+  return { kind: outcome.subcode === 'policy' ? 'forbidden' : 'unauthenticated' };
 }
 
 function isUnknownLease(outcome: RequestError['outcome']): boolean {

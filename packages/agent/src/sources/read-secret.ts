@@ -17,6 +17,8 @@ export interface SecretLocation {
 export interface SecretResponse {
   readonly fields: JsonObject;
   readonly lease: AppliedOutcome['lease'];
+  /** The version of a secret in KV version 2. */
+  readonly version?: string | undefined;
   /** Time until a static credential is rotated. */
   readonly rotationDelayMs: number | undefined;
 }
@@ -76,7 +78,8 @@ export async function readSecret(
   const { data, lease } = outcome;
   if (engine === 'kv-v1') return { fields: data, lease: undefined, rotationDelayMs: undefined };
   if (engine !== 'other') {
-    if (isObject(data['data'])) return { fields: data['data'], lease: undefined, rotationDelayMs: undefined };
+    const version = isObject(data['metadata']) ? JSON.stringify(data['metadata']['version']) : undefined;
+    if (isObject(data['data'])) return { fields: data['data'], version, lease: undefined, rotationDelayMs: undefined };
     const message = 'its latest version is deleted; restore it with lockstep kv undelete';
     throw new RequestError({ kind: 'refused', code: 'not-found', message });
   }

@@ -13,7 +13,7 @@ import {
 } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
 import type { Secret } from '@lockstep/contract/secret';
-import { decodeSavedLeases, encodeSavedLeases, type Lease, revokeLease } from './lease.ts';
+import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
 import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
 import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
 
@@ -39,11 +39,13 @@ export interface SourceOptions extends BackgroundOptions {
   readonly onChange?: (() => unknown) | undefined;
   /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
   readonly onRefresh?: (() => void) | undefined;
+  /** Called when the expiry of the lease has changed, also if the refresh then fails. It must not throw. */
+  readonly onExpiryChange?: ((source: Source) => void) | undefined;
   /** Throws to reject the fields of a read, which then counts as failed. */
   readonly checkFields?: ((fields: JsonObject) => void) | undefined;
   /** Triggers a read of a secret that has no lease. Polling continues as a fallback. */
   readonly changes?: WatchChanges | undefined;
-  /** Average interval between reads of a secret that has no lease. Defaults to one minute. */
+  /** Average interval between reads of a secret that has no lease, and longest one between lookups of a lease. Defaults to one minute. */
   readonly pollIntervalMs?: number | undefined;
   /** The result of `save`. Its lease is used if it is still valid and the client has the same token. */
   readonly saved?: Secret | undefined;
@@ -54,7 +56,7 @@ export interface SourceOptions extends BackgroundOptions {
 
 /**
  * Reads a secret and keeps it current. A lease is renewed after about half of its TTL, and replaced when a renewal
- * grants less than the full TTL. Other secrets are read again on a notification, by polling, and after the scheduled
+ * grants less than the full TTL, or when the lookup in each poll interval finds that it has ended. Other secrets are read again on a notification, by polling, and after the scheduled
  * rotation of a static credential. A later failure goes to `onError`, keeps the last fields and is retried.
  *
  * @throws {RequestError} If the first read fails. The message names the path and, for a denial, the capability and the
@@ -68,7 +70,7 @@ export async function openSource(client: SourceClient, options: SourceOptions): 
 
 /** The latest fields, and the lease that keeps them valid. */
 type Value =
-  | { readonly kind: 'unleased'; readonly fields: JsonObject }
+  | { readonly kind: 'unleased'; readonly fields: JsonObject; readonly version?: string | undefined }
   | { readonly kind: 'leased'; readonly fields: JsonObject; readonly lease: Lease };
 
 /** A source's background work. */
@@ -94,6 +96,8 @@ export class Source {
   /** Kept until a read succeeds, so that the server revokes a lease whose response was lost. */
   #idempotencyKey = randomUUID();
   #tokenSignal: AbortSignal | undefined;
+  /** When the lease is next renewed, in milliseconds since the Unix epoch. */
+  #renewAtMs = 0;
 
   constructor(client: SourceClient, options: SourceOptions) {
     this.#client = client;
@@ -107,6 +111,11 @@ export class Source {
 
   get leaseId(): string | undefined {
     return this.#value.kind === 'leased' ? this.#value.lease.id : undefined;
+  }
+
+  /** The ID of the lease, or the version of a secret in KV version 2. */
+  get version(): string | undefined {
+    return this.#value.kind === 'leased' ? this.#value.lease.id : this.#value.version;
   }
 
   revealFields(): JsonObject {
@@ -178,21 +187,65 @@ export class Source {
     return delayMs;
   }
 
-  /** Renews the lease or reads the secret, and returns the delay before the next time. */
+  /** Looks up or renews the lease, or reads the secret, and returns the delay before the next time. */
   async #refresh(signal: AbortSignal | undefined): Promise<number> {
     const owner = await this.#identifyToken();
     if (this.#value.kind === 'unleased') return await this.#read(owner, signal);
     const { lease } = this.#value;
-    if (this.#activity.kind === 'extending' || this.#activity.kind === 'expiring')
-      return await this.#extend(lease, signal);
+    const isFixed = this.#activity.kind === 'extending' || this.#activity.kind === 'expiring';
+    if ((isFixed || lease.owner === owner) && this.#options.now() < this.#renewAtMs) {
+      const delayMs = await this.#check(lease, signal);
+      if (delayMs !== undefined) return delayMs;
+    }
+    this.#renewAtMs = 0;
+    if (isFixed) return await this.#extend(lease, signal);
     if (lease.owner === owner) {
       const grantedSeconds = await this.#renew(lease, signal).catch((error: unknown) => {
         if (error instanceof RequestError && !isTransientFailure(error.outcome)) return 0;
         throw error;
       });
-      if (grantedSeconds >= lease.ttlSeconds) return pickRenewalDelayMs(grantedSeconds * 1_000);
+      if (grantedSeconds >= lease.ttlSeconds) return this.#planRenewal(grantedSeconds * 1_000);
     }
+    // The read can fail for a long time, and meanwhile the expiry must show whether the old credential still works.
+    await this.#check(lease, signal);
     return await this.#read(owner, signal);
+  }
+
+  /**
+   * Looks up the lease, and corrects its expiry if the cluster has an earlier one.
+   *
+   * @returns The delay before the next refresh, or undefined if the lease must be renewed or replaced now.
+   */
+  async #check(lease: Lease, signal: AbortSignal | undefined): Promise<number | undefined> {
+    const { now } = this.#options;
+    const { expiresAtMs = 0 } = this;
+    if (expiresAtMs <= now()) return undefined;
+    const state = await lookUpLease(this.#client, lease, signal);
+    if (state.kind === 'unauthenticated') return undefined;
+    // Each further lookup would only add a denial to the audit log.
+    if (state.kind === 'forbidden') return this.#renewAtMs - now();
+    if (state.kind === 'unknown') return this.#pickLeaseDelayMs();
+    // The cluster rounds the TTL down.
+    if (state.kind === 'valid' && now() + (state.ttlSeconds + 1) * 1_000 >= expiresAtMs)
+      return this.#pickLeaseDelayMs();
+    this.#setExpiry(lease, now() + (state.kind === 'valid' ? state.ttlSeconds * 1_000 : 0));
+    return undefined;
+  }
+
+  /** Plans the renewal of a lease that is valid for `ttlMs`, and returns the delay before the next refresh. */
+  #planRenewal(ttlMs: number): number {
+    this.#renewAtMs = this.#options.now() + pickRenewalDelayMs(ttlMs);
+    return this.#pickLeaseDelayMs();
+  }
+
+  #pickLeaseDelayMs(): number {
+    const { now, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    return Math.min(this.#renewAtMs - now(), pollIntervalMs * (1 - (pollJitterFraction * randomInt(1_001)) / 1_000));
+  }
+
+  #setExpiry(lease: Lease, expiresAtMs: number): void {
+    this.#value = { kind: 'leased', fields: this.#value.fields, lease: { ...lease, expiresAtMs } };
+    this.#options.onExpiryChange?.(this);
   }
 
   /** Returns a digest of the session's token, and schedules a refresh for the moment when the token is replaced. */
@@ -215,6 +268,7 @@ export class Source {
       if (!(error instanceof RequestError) || isTransientFailure(error.outcome) || signal?.aborted === true)
         throw error;
       problem = error.message;
+      await this.#check(lease, signal);
     }
     const expiresAtMs = this.expiresAtMs ?? 0;
     if (grantedSeconds < lease.ttlSeconds && this.#activity.kind === 'extending') {
@@ -222,7 +276,7 @@ export class Source {
       const end = new Date(expiresAtMs).toISOString();
       reportError(this.#options, `extend the lease from ${path} beyond ${end}`, problem);
     }
-    return expiresAtMs > now() ? pickRenewalDelayMs(expiresAtMs - now()) : Infinity;
+    return expiresAtMs > now() ? this.#planRenewal(expiresAtMs - now()) : Infinity;
   }
 
   /** Returns the granted TTL in seconds. */
@@ -233,8 +287,7 @@ export class Source {
     const outcome = await this.#client.request('write', 'sys/leases/renew', { lease_id: lease.id });
     if (outcome.kind !== 'applied') throw new RequestError(outcome);
     const grantedSeconds = outcome.lease?.durationSeconds ?? 0;
-    const renewed = { ...lease, expiresAtMs: sentAtMs + grantedSeconds * 1_000 };
-    this.#value = { kind: 'leased', fields: this.#value.fields, lease: renewed };
+    this.#setExpiry(lease, sentAtMs + grantedSeconds * 1_000);
     return grantedSeconds;
   }
 
@@ -246,16 +299,16 @@ export class Source {
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.
     this.#location = undefined;
     const response = await readSecret(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
-    const { fields, lease, rotationDelayMs = Infinity } = response;
+    const { fields, lease, version, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];
     if (lease !== undefined) {
-      const { id, durationSeconds: ttlSeconds } = lease;
+      const { id, durationSeconds: ttlSeconds, isRenewable } = lease;
       const expiresAtMs = sentAtMs + ttlSeconds * 1_000;
-      this.#setValue({ kind: 'leased', fields, lease: { id, ttlSeconds, expiresAtMs, owner } });
-      return pickRenewalDelayMs(expiresAtMs - now());
+      this.#setValue({ kind: 'leased', fields, lease: { id, ttlSeconds, expiresAtMs, owner, isRenewable } });
+      return this.#planRenewal(expiresAtMs - now());
     }
-    this.#setValue({ kind: 'unleased', fields });
+    this.#setValue({ kind: 'unleased', fields, version });
     const jitter = 1 + (pollJitterFraction * randomInt(-1_000, 1_001)) / 1_000;
     return Math.min(pollIntervalMs * jitter, rotationDelayMs + staticRotationDelayMs);
   }

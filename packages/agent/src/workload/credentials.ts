@@ -11,7 +11,7 @@ import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../soc
 import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
-import { revocationDelayMsDefault, secretsBytesMax } from './limits.ts';
+import { revocationDelayMsDefault, secretsBytesMax, tokenVersionLength } from './limits.ts';
 import type { HostSession, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret } from './saved-secret.ts';
@@ -25,6 +25,8 @@ export interface SourceValue {
   readonly fields: JsonObject;
   /** In milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;
+  /** Identifies the value without revealing it: a KV version, a lease's ID, a serial number or a token's digest. */
+  readonly version?: string | undefined;
 }
 
 export type ValueSource = FileSource | { readonly kind: 'token' };
@@ -105,14 +107,22 @@ export class WorkloadCredentials {
   getValue(source: ValueSource): SourceValue | undefined {
     if (source.kind === 'token') {
       const token = this.#sessions.owner === 'workload' ? this.#sessions.own.current : undefined;
-      return token && { fields: { token: token.id.revealText() }, expiresMs: token.expiresMs };
+      if (token === undefined) return undefined;
+      const [id, expiresMs] = [token.id.revealText(), this.#sessions.reader.getTokenExpiresMs?.()];
+      return { fields: { token: id }, expiresMs, version: computeDigest(id).slice(0, tokenVersionLength) };
     }
     if (source.kind === 'secret') {
       const state = this.#secrets.get(getSourceKey(source))?.state;
-      return state && { fields: state.fields, expiresMs: state.lease?.expiresMs };
+      // A lease ends with its token.
+      const tokenExpiresMs = this.#sessions.reader.getTokenExpiresMs?.() ?? Infinity;
+      const tokenEndedMs = tokenExpiresMs <= this.#context.now() ? tokenExpiresMs : Infinity;
+      const expiresMs = state?.lease && Math.min(state.lease.expiresMs, tokenEndedMs);
+      return state && { fields: state.fields, expiresMs, version: state.version };
     }
     const current = this.#certificates.get(getSourceKey(source))?.current;
-    return current && { fields: buildCertificateFields(current), expiresMs: current.certificate.expiresMs };
+    if (current === undefined) return undefined;
+    const { expiresMs, serialNumber: version } = current.certificate;
+    return { fields: buildCertificateFields(current), expiresMs, version };
   }
 
   getSpiffeIdentity(): SpiffeIdentity | undefined {

@@ -1,7 +1,9 @@
-/** Default interval between reads of a trust bundle, or of a secret without a lease. It bounds the reaction to a taint. */
+/** Default interval between reads of a trust bundle or a secret, and between checks of a lease or a directory. It bounds the reaction to a taint. */
 export const refreshIntervalMsDefault = 60_000;
 /** A token is looked up once in this many refresh intervals, so that a revoked one is replaced before its next renewal. */
 export const refreshIntervalsPerTokenCheck = 5;
+/** Characters of a token's digest that the status shows as its version. */
+export const tokenVersionLength = 8;
 /** Default time that a workload has to stop using replaced credentials, after its reload command has succeeded. */
 export const revocationDelayMsDefault = 300_000;
 /** Maximum replaced leases and tokens that a workload remembers. Older ones expire by themselves. */

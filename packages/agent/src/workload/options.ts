@@ -41,7 +41,10 @@ export type WorkloadLogin =
   /** The host mints the SVIDs, and the workload logs in with one. Without `spiffe`, the host reads its secrets. */
   | { readonly kind: 'host'; readonly host: HostSession };
 
-export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'>;
+export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'> & {
+  /** Returns when the latest token expires, or was found to be revoked, in milliseconds since the Unix epoch. */
+  readonly getTokenExpiresMs?: () => number | undefined;
+};
 
 export interface WorkloadOptions extends WorkloadSpec {
   /** The directory that the workload reads. It is created if its parent exists. */
@@ -67,17 +70,37 @@ export interface Workload {
 export interface WorkloadStatus {
   readonly name: string;
   readonly directory: string;
-  /** Whether every file has the latest value of its source, and none has expired. */
+  /** Whether every file is `current`, and every socket is open. */
   readonly isReady: boolean;
   readonly spiffeId: string | undefined;
+  readonly files: readonly FileStatus[];
   readonly items: readonly ItemStatus[];
+}
+
+/** What a workload gets if it reads one of its files now. It holds no secret. */
+export interface FileStatus {
+  readonly name: string;
+  readonly state:
+    | 'current'
+    /** This process has not written the file yet. */
+    | 'pending'
+    /** Someone has deleted or edited the file. */
+    | 'missing'
+    /** The source's latest value could not be rendered or written. */
+    | 'outdated'
+    /** The certificate, lease or token in the file has expired, or the lease or token is revoked. */
+    | 'expired';
+  /** See `SourceValue.version`. */
+  readonly version: string | undefined;
+  /** In milliseconds since the Unix epoch. */
+  readonly expiresMs: number | undefined;
 }
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
   /** `svid`, `token`, `socket`, `directory`, `reload`, `revocation`, or the name of a file. */
   readonly name: string;
-  /** In milliseconds since the Unix epoch. */
+  /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;
   /** The error of the last attempt, if it failed. */
   readonly error: string | undefined;

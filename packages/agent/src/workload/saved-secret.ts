@@ -8,6 +8,7 @@ import type { ItemHealth } from './item-health.ts';
 /** The JSON form of a secret. */
 export interface SecretState {
   readonly fields: JsonObject;
+  readonly version?: string | undefined;
   readonly lease?: { readonly id: string; readonly expiresMs: number; readonly saved: string } | undefined;
 }
 
@@ -47,6 +48,7 @@ export class SavedSecret {
         saved: saved === undefined ? undefined : Secret.fromText(saved),
         onError: health.fail,
         onChange: () => undefined,
+        onExpiryChange: (source) => this.#copyState(source),
         onRefresh: () => this.#update(),
       });
       this.#update();
@@ -67,14 +69,17 @@ export class SavedSecret {
   }
 
   #update(): void {
-    const source = this.#source;
-    if (source === undefined) return;
+    if (this.#source === undefined) return;
+    this.#options.health.succeed();
+    this.#copyState(this.#source);
+  }
+
+  #copyState(source: Source): void {
     const { leaseId: id, expiresAtMs: expiresMs = 0 } = source;
     const before = this.#state?.lease;
     const lease = id === undefined ? undefined : { id, expiresMs, saved: source.save()?.revealText() ?? '' };
-    this.#state = { fields: source.revealFields(), lease };
+    this.#state = { fields: source.revealFields(), version: source.version, lease };
     if (before !== undefined && before.id !== id) this.#options.onReplace(before);
-    this.#options.health.succeed();
     this.#options.onChange();
   }
 }

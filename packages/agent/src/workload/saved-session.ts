@@ -7,6 +7,7 @@ import { openSession } from '../login/session.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { refreshIntervalsPerTokenCheck, retiredCredentialsMax } from './limits.ts';
+import type { HostSession } from './options.ts';
 
 /** The JSON form of a token. */
 export interface SavedToken {
@@ -26,17 +27,24 @@ export interface SavedSessionOptions {
 
 /** A session that logs in at once, and can continue with its token in another process. */
 export class SavedSession {
-  readonly client: AuthenticatedClient;
+  readonly client: AuthenticatedClient & Required<HostSession>;
   readonly #context: AgentContext;
   readonly #loop: RefreshLoop;
   /** The current token is last. Earlier ones may still own leases that are in use. */
   #tokens: readonly { readonly id: Secret; readonly expiresMs: number | undefined }[];
-  #hasLoggedIn = false;
+  /** False for a new token, which needs no lookup. */
+  #isLookupDue = false;
+  /** When the cluster refused the current token, if no login has succeeded since. */
+  #refusedAtMs: number | undefined;
+  readonly #wake = (): void => {
+    this.#isLookupDue = false;
+    this.#loop.wake();
+  };
 
   constructor(context: AgentContext, { login, saved, health, onChange }: SavedSessionOptions) {
     this.#context = context;
     this.#tokens = saved.map(({ id, expiresMs }) => ({ id: Secret.fromText(id), expiresMs }));
-    this.client = openSession(context.client, {
+    const session = openSession(context.client, {
       connection: context.connection,
       login,
       savedToken: this.current?.id,
@@ -47,6 +55,7 @@ export class SavedSession {
         onChange();
       },
     });
+    this.client = { ...session, getTokenExpiresMs: () => this.#refusedAtMs ?? this.current?.expiresMs };
     this.#loop = health.startLoop('obtain a token', (signal) => this.#check(signal));
   }
 
@@ -68,18 +77,36 @@ export class SavedSession {
     const nowMs = this.#context.now();
     const others = this.#tokens.filter((token) => !token.id.equals(id) && (token.expiresMs ?? Infinity) > nowMs);
     const expiresMs = ttlSeconds > 0 ? nowMs + ttlSeconds * 1_000 : undefined;
+    this.#refusedAtMs = undefined;
     this.#tokens = [...others.slice(-retiredCredentialsMax), { id, expiresMs }];
   }
 
   async #check(signal: AbortSignal): Promise<number> {
-    await this.client.getToken();
-    if (this.#hasLoggedIn) {
+    // Any request can find that the token has ended. A signal ignores a listener that it already has.
+    this.client.getTokenSignal().addEventListener('abort', this.#wake);
+    await this.client.getToken().catch(async (error: unknown) => {
+      await this.#detectRefusedToken(signal);
+      throw error;
+    });
+    const isLookupDue = this.#isLookupDue;
+    this.#isLookupDue = true;
+    if (isLookupDue) {
       // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default policy.
       const outcome = await this.client.request('read', 'auth/token/lookup-self', {}, { signal });
       if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
         throw new RequestError(outcome);
     }
-    this.#hasLoggedIn = true;
     return pickRenewalDelayMs(2 * refreshIntervalsPerTokenCheck * this.#context.refreshIntervalMs);
+  }
+
+  /** A failed login does not show whether the previous token and its leases still work, so this method asks the cluster. */
+  async #detectRefusedToken(signal: AbortSignal): Promise<void> {
+    const { current } = this;
+    if (current === undefined || this.#refusedAtMs !== undefined) return;
+    const options = { token: current.id.revealText(), signal };
+    const outcome = await this.#context.client.request('read', 'auth/token/lookup-self', {}, options);
+    const isRefused = outcome.kind === 'refused' && outcome.code === 'denied' && outcome.subcode !== 'policy';
+    if (isRefused && this.current === current)
+      this.#refusedAtMs = Math.min(this.#context.now(), current.expiresMs ?? Infinity);
   }
 }

@@ -51,8 +51,20 @@ export interface FileSet {
   readonly isComplete: boolean;
 }
 
+export type FileVersion = Partial<Pick<SourceValue, 'expiresMs' | 'version'>>;
+
+/** A file has the versions of its sources, in their order, and expires with the first of them. */
+export function combineVersions(values: readonly SourceValue[]): FileVersion {
+  const expiries = values.flatMap(({ expiresMs }) => expiresMs ?? []);
+  const hasVersion = values.some(({ version }) => version !== undefined);
+  return {
+    expiresMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+    version: hasVersion ? values.map(({ version = '-' }) => version).join() : undefined,
+  };
+}
+
 /** The JSON form of a rendered file. */
-export interface SavedFile {
+export interface SavedFile extends FileVersion {
   readonly name: string;
   /** Digest of the text that the file is made of. */
   readonly digest: string;
@@ -126,8 +138,9 @@ export class FileRenderer {
       if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), bytes) > filesBytesMax)
         throw new Error(`the workload's files would have more than ${filesBytesMax} bytes`);
       const digest = computeDigest(text);
-      if (digest !== this.#rendered.get(name)?.digest)
-        this.#rendered.set(name, { name, digest, base64: Buffer.from(encode()).toString('base64') });
+      const before = this.#rendered.get(name);
+      const base64 = digest === before?.digest ? before.base64 : Buffer.from(encode()).toString('base64');
+      this.#rendered.set(name, { name, digest, base64, ...combineVersions(values) });
       this.#getHealth(file).succeed();
       return true;
     } catch (error) {

@@ -3,18 +3,19 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
-import { prepareWorkloadDirectory, publishFiles, removeWorkloadDirectory } from '../directory/workload-directory.ts';
+import { prepareWorkloadDirectory, removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import { builtInNames } from '../files/file-spec.ts';
 import { openWorkloadSocket, type WorkloadSocket } from '../socket/workload-socket.ts';
 import type { AgentContext } from './context.ts';
 import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';
+import { DeliveredFiles } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
 import { deliveryDelayMs, firstDeliveryWaitMsMax } from './limits.ts';
-import type { ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
+import type { FileStatus, ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
-import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
+import { combineVersions, FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
 
 /**
@@ -44,6 +45,7 @@ class RunningWorkload implements Workload {
   readonly #stateFile: StateFile<WorkloadState>;
   readonly #credentials: WorkloadCredentials;
   readonly #renderer: FileRenderer;
+  readonly #delivered: DeliveredFiles;
   readonly #runStep: RunStep;
   readonly #health = new Map<string, ItemHealth>();
   readonly #loops: { readonly [name in 'directory' | 'reload' | 'socket']: RefreshLoop | undefined };
@@ -58,6 +60,7 @@ class RunningWorkload implements Workload {
     this.#options = options;
     this.#runStep = context.steps.createRunner();
     this.#files = listWorkloadFiles(options);
+    this.#delivered = new DeliveredFiles(options);
     this.ready = new Promise((resolve) => (this.#setReady = resolve));
     this.#stateFile = new StateFile(options.stateDirectory);
     const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
@@ -81,11 +84,18 @@ class RunningWorkload implements Workload {
   }
 
   readonly status = (): WorkloadStatus => {
-    const { name, directory, spiffe, reload, files } = this.#options;
+    const { name, directory, spiffe, reload, files, hasTokenFile } = this.#options;
+    const delivered = this.#describeFiles();
+    const expiries = new Map(delivered.map((file) => [file.name, file.expiresMs]));
+    const tokenExpiresMs = hasTokenFile
+      ? expiries.get(builtInNames.token)
+      : this.#credentials.getValue({ kind: 'token' })?.expiresMs;
     const sources = [
-      ...(spiffe === undefined ? [] : [this.#describeItem('svid', [{ kind: 'svid' }])]),
-      ...(this.#health.has('token') ? [this.#describeItem('token', [{ kind: 'token' }])] : []),
-      ...files.map((file) => this.#describeItem(file.name, file.sources)),
+      ...(spiffe === undefined
+        ? []
+        : [this.#describeItem('svid', [{ kind: 'svid' }], expiries.get(builtInNames.svidChain))]),
+      ...(this.#health.has('token') ? [this.#describeItem('token', [{ kind: 'token' }], tokenExpiresMs)] : []),
+      ...files.map((file) => this.#describeItem(file.name, file.sources, expiries.get(file.name))),
     ];
     const tasks = ['directory', ...(spiffe ? ['socket'] : []), ...(reload ? ['reload'] : []), 'revocation'].map(
       (task) => {
@@ -93,9 +103,9 @@ class RunningWorkload implements Workload {
         return { name: task, expiresMs: undefined, error, failures };
       },
     );
-    const isValid = sources.every(({ expiresMs = Infinity }) => expiresMs > this.#context.now());
+    const isReady = this.#isDelivered() && delivered.every(({ state }) => state === 'current');
     const spiffeId = this.#credentials.getSpiffeIdentity()?.spiffeId;
-    return { name, directory, isReady: isValid && this.#isDelivered(), spiffeId, items: [...sources, ...tasks] };
+    return { name, directory, isReady, spiffeId, files: delivered, items: [...sources, ...tasks] };
   };
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
@@ -118,7 +128,6 @@ class RunningWorkload implements Workload {
 
   /** Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use. */
   async #deliver(signal: AbortSignal): Promise<number> {
-    const { directory, access } = this.#options;
     // The credentials can change while the files are rendered, so everything about this delivery is read first.
     const replaced = this.#credentials.retired.entries;
     const sequences = this.#credentials.getBundleSequences();
@@ -128,15 +137,8 @@ class RunningWorkload implements Workload {
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
     if (waitMs > 0) return waitMs;
-    if (rendered.digest !== this.#delivery?.digest || !existsSync(join(directory, '..data'))) {
-      prepareWorkloadDirectory(directory, access);
-      await publishFiles(
-        directory,
-        access,
-        new Map(rendered.files.map(({ name, base64 }) => [name, Buffer.from(base64, 'base64')])),
-      );
-      if (rendered.files.length > 0) this.#context.log('info', 'wrote the files', { workload: this.#options.name });
-    }
+    if ((await this.#delivered.write(rendered)) && rendered.files.length > 0)
+      this.#context.log('info', 'wrote the files', { workload: this.#options.name });
     const isChanged = rendered.digest !== this.#delivery?.digest;
     this.#delivery = { ...rendered, replaced, sequences };
     // An unrelated event must not cut short the backoff of a failing reload command.
@@ -185,7 +187,9 @@ class RunningWorkload implements Workload {
 
   #isDelivered(): boolean {
     const hasFiles = this.#delivery?.isComplete === true;
-    return hasFiles && (this.#options.spiffe === undefined || this.#socket !== undefined);
+    const { spiffe, directory } = this.#options;
+    const hasSocket = this.#socket !== undefined && existsSync(join(directory, builtInNames.socket));
+    return hasFiles && (spiffe === undefined || hasSocket);
   }
 
   #buildState(): WorkloadState {
@@ -203,14 +207,22 @@ class RunningWorkload implements Workload {
     await writing;
   }
 
-  /** An item expires with the first of its sources. */
-  #describeItem(name: string, sources: readonly ValueSource[]): ItemStatus {
+  #describeFiles(): readonly FileStatus[] {
+    const latest = this.#files.map(({ name, sources }) => {
+      const values = sources.map((source) => this.#credentials.getValue(source));
+      const hasValues = values.every((value) => value !== undefined);
+      const isRendered = hasValues && this.#health.get(`file ${name}`)?.error === undefined;
+      return { name, isRendered, value: hasValues ? combineVersions(values) : undefined };
+    });
+    return this.#delivered.describe(latest, this.#context.now());
+  }
+
+  #describeItem(name: string, sources: readonly ValueSource[], expiresMs: number | undefined): ItemStatus {
     const obtained = [...new Set(sources.map(getSourceKey))].map((key) => this.#getHealth(key));
     const healths = obtained.concat(this.#health.get(`file ${name}`) ?? []);
-    const expiries = sources.flatMap((source) => this.#credentials.getValue(source)?.expiresMs ?? []);
     return {
       name,
-      expiresMs: expiries.length === 0 ? undefined : Math.min(...expiries),
+      expiresMs,
       error: healths.find(({ error }) => error !== undefined)?.error,
       failures: healths.reduce((sum, { failures }) => sum + failures, 0),
     };

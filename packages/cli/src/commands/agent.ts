@@ -24,10 +24,11 @@ interface AgentOptions extends GlobalOptions {
 
 /** Builds the `lockstep agent` command. */
 export function buildAgentCommand({ terminal, exitWith }: CommandContext): Command {
-  const status = command('status', 'show each expiry and the last error; exit with 2 unless the workloads are ready', [
-    'lockstep agent status',
-    'lockstep agent status -wait=60s orders',
-  ])
+  const status = command(
+    'status',
+    'show each file, its version and the last error; exit with 2 unless the workloads are ready',
+    ['lockstep agent status', 'lockstep agent status -wait=60s orders'],
+  )
     .argument('[workloads...]', 'the workloads to show (default: all)')
     .option('--wait <duration>', 'first wait this long for the workloads to be ready')
     .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
@@ -160,6 +161,12 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
       directory: one.directory,
       ready: one.isReady,
       spiffe_id: one.spiffeId ?? null,
+      files: one.files.map(({ name, state, version, expiresMs }) => ({
+        name,
+        state,
+        version: version ?? null,
+        expiration: formatTime(expiresMs) ?? null,
+      })),
       items: one.items.map(convert),
     })),
   };
@@ -167,12 +174,28 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
 
 function formatStatus({ items, workloads }: AgentStatus): string {
   const summary = workloads.map(({ name, isReady, spiffeId = '-' }) => [name, isReady ? 'yes' : 'no', spiffeId]);
-  const details = [{ name: '(host)', items }, ...workloads].flatMap((owner) =>
+  const files = workloads.flatMap((owner) =>
+    owner.files.map(({ name, state, version = '-', expiresMs }) => [
+      owner.name,
+      name,
+      state,
+      formatTime(expiresMs) ?? '-',
+      version,
+    ]),
+  );
+  const details = [{ name: '(host)', items, files: [] }, ...workloads].flatMap((owner) =>
     owner.items
-      .filter(({ expiresMs, error }) => (expiresMs ?? error) !== undefined)
+      .filter(
+        ({ name, expiresMs, error }) =>
+          error !== undefined || (expiresMs !== undefined && !owner.files.some((file) => file.name === name)),
+      )
       .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
   );
-  return `${formatMultiColumnTable(['Workload', 'Ready', 'SPIFFE ID'], summary)}\n${formatMultiColumnTable(['Workload', 'Item', 'Expires', 'Last error'], details)}`;
+  return [
+    formatMultiColumnTable(['Workload', 'Ready', 'SPIFFE ID'], summary),
+    formatMultiColumnTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
+    formatMultiColumnTable(['Workload', 'Item', 'Expires', 'Last error'], details),
+  ].join('\n');
 }
 
 const formatTime = (ms: number | undefined): string | undefined =>
