@@ -71,7 +71,7 @@ export const systemTests: Tasks = {
   spiffe: { file: 'test/compatibility/spiffe/main.ts', summary: 'Use SVIDs with go-spiffe through root rotations' },
   'workload-api': {
     file: 'test/compatibility/workload-api/main.ts',
-    summary: "Use the agent's socket with go-spiffe and Envoy (needs Go and envoy)",
+    summary: "Use the agent's socket with three SPIFFE libraries and Envoy (needs Go, Maven, Python and envoy)",
   },
   differential: {
     file: 'test/compatibility/differential/main.ts',

@@ -1,4 +1,4 @@
-// npm run test:system -- workload-api: checks the agent's socket against go-spiffe and Envoy.
+// npm run test:system -- workload-api: checks the agent's socket against go-spiffe, java-spiffe, py-spiffe and Envoy.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -7,7 +7,15 @@ import { startWorkload } from '@lockstep/agent/workload/workload';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { clientInstallDirectory, createGoInstallation, installClient } from '../clients/runner/install.ts';
+import {
+  clientInstallDirectory,
+  clientSourceDirectory,
+  createGoInstallation,
+  installClient,
+  javaSpiffeInstallation,
+  pySpiffeInstallation,
+} from '../clients/runner/install.ts';
+import { type Command, runProgram } from '../clients/runner/run-program.ts';
 import { buildEnvoyConfig } from './envoy-config.ts';
 
 const programTimeoutMs = 120_000;
@@ -15,7 +23,8 @@ const programTimeoutMs = 120_000;
 const domains = { spiffe: 'example.org', other: 'other.org', forged: 'example.org' };
 const mountsByWorkload = { web: 'spiffe', envoy: 'spiffe', partner: 'other', forger: 'forged' };
 
-await installClient(createGoInstallation('workload-api'));
+for (const client of [createGoInstallation('workload-api'), javaSpiffeInstallation, pySpiffeInstallation])
+  await installClient(client);
 await using cleanup = new AsyncDisposableStack();
 const node = cleanup.adopt(await startTestNode(), (opened) => opened.close());
 const directory = cleanup.adopt(createTemporaryFolder('lockstep-workloads-'), (folder) => folder.remove()).path;
@@ -37,8 +46,32 @@ const [status] = await once(
   'exit',
 );
 if (status !== 0) console.log(log.join('').slice(-4_000));
-console.log(status === 0 ? '1 passed, 0 failed' : '0 passed, 1 failed');
-process.exitCode = status === 0 ? 0 : 1;
+const results = [
+  status === 0,
+  await checkLibrary('java-spiffe', [
+    'java',
+    '-cp',
+    join(clientInstallDirectory, 'java-spiffe/*'),
+    join(clientSourceDirectory, 'java-spiffe/JavaSpiffe.java'),
+  ]),
+  await checkLibrary('py-spiffe', [
+    join(clientInstallDirectory, 'py-spiffe/bin/python'),
+    join(clientSourceDirectory, 'with-py-spiffe.py'),
+  ]),
+];
+const failedCount = results.filter((hasPassed) => !hasPassed).length;
+console.log(`${results.length - failedCount} passed, ${failedCount} failed`);
+process.exitCode = failedCount === 0 ? 0 : 1;
+
+/** Runs a program that prints the IDs of an X.509-SVID, of a JWT-SVID, and of the agent's validation of that JWT-SVID. */
+async function checkLibrary(name: string, command: Command): Promise<boolean> {
+  const env = { ...process.env, SPIFFE_ENDPOINT_SOCKET: `unix://${join(directory, 'web/socket')}` };
+  const result = await runProgram(command, { env, timeout: programTimeoutMs });
+  const id = 'spiffe://example.org/web';
+  const hasPassed = result.status === 0 && result.output.startsWith(`${id} ${id} ${id}\n`);
+  console.log(hasPassed ? `ok   ${name} verifies both kinds of SVID` : `FAIL ${name}\n${result.output.slice(-4_000)}`);
+  return hasPassed;
+}
 
 async function configure(): Promise<void> {
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {

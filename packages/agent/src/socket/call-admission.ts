@@ -4,6 +4,7 @@ import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from '
 import type { Duplex } from 'node:stream';
 import { type Server, status } from '@grpc/grpc-js';
 import { StatusError } from '../grpc-methods.ts';
+import { acceptAnyAuthority } from './accept-any-authority.ts';
 import type { InputPacer } from './input-pacer.ts';
 import { callsMax, messageChargeBytes } from './limits.ts';
 import { workloadApiPrefix } from './messages.ts';
@@ -34,7 +35,7 @@ export function createCallAdmission(server: Server, pacer: InputPacer): (connect
     stream.on('error', () => undefined);
     if (!stream.destroyed && !stream.closed) admit(stream, headers);
   });
-  return (connection) => void http2.emit('connection', connection);
+  return (connection) => void http2.emit('connection', acceptAnyAuthority(connection));
 }
 
 function findRefusal(headers: IncomingHttpHeaders, callCount: number): StatusError | undefined {

@@ -318,6 +318,13 @@ it.each([
   expect(await fetchJwt('a')).toBeDefined();
 });
 
+it("accepts the socket's path as the authority", async () => {
+  const { path, stream } = await open();
+  const client = new Client(`unix://${path}`, credentials.createInsecure(), { 'grpc.default_authority': path });
+  onTestFinished(() => client.close());
+  expect((await stream(workloadApi.fetchX509Svid, {}, header, client).next()).svids).toHaveLength(1);
+});
+
 it('survives an error message that quotes half of a surrogate pair', async () => {
   const { stream } = await open();
   const discovery = stream(streamSecrets, { resourceNames: [`${'a'.repeat(99)}😀`], responseNonce: '' });
