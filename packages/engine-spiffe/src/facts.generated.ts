@@ -95,6 +95,8 @@ export interface Role {
   readonly hasJtiClaim: boolean;
   readonly dnsNames: readonly string[];
   readonly allowedWorkloads: readonly string[];
+  /** The lifetime of JWT-SVIDs, or 0 to use `ttl_seconds`. */
+  readonly jwtTtlSeconds: number;
 }
 export const roleCodec: wire.MessageCodec<Role> = wire.message({
   name: wire.text(1),
@@ -103,6 +105,7 @@ export const roleCodec: wire.MessageCodec<Role> = wire.message({
   hasJtiClaim: wire.bool(4),
   dnsNames: wire.repeatedText(5),
   allowedWorkloads: wire.repeatedText(6),
+  jwtTtlSeconds: wire.uint(7),
 });
 
 export interface RoleDeleted {

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import { memoizeParser } from '@lockstep/contract/state';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
-import { encode, sequence } from '@lockstep/x509/der';
+import { buildSvidSubject } from '@lockstep/spiffe/svid-subject';
 import {
   buildAuthorityKeyIdentifier,
   buildCaBasicConstraints,
@@ -106,7 +106,6 @@ const leafExtendedKeyUsage = buildExtendedKeyUsage({
   ext_key_usage: [],
   ext_key_usage_oids: [],
 });
-const emptySubject = encode(sequence());
 
 export interface X509SvidContent {
   readonly serial: Uint8Array;
@@ -127,9 +126,10 @@ export function signX509Svid(issuer: Issuer, { spiffeId, dnsNames, publicKey, ..
     leafBasicConstraints,
     buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     buildAuthorityKeyIdentifier(ca.subjectKeyId),
-    buildSubjectAltName({ ...emptyAlternativeNames, dns: dnsNames, uris: [spiffeId] }, { isSubjectEmpty: true }),
+    buildSubjectAltName({ ...emptyAlternativeNames, dns: dnsNames, uris: [spiffeId] }, { isSubjectEmpty: false }),
   ].filter((extension) => extension !== undefined);
-  const content = { ...rest, issuer: ca.subject, subject: emptySubject, spki: publicKey.spki, extensions };
+  const subject = buildSvidSubject(spiffeId, dnsNames);
+  const content = { ...rest, issuer: ca.subject, subject, spki: publicKey.spki, extensions };
   return writeCertificate(content, key, selectSignatureAlgorithm(key.record));
 }
 

@@ -62,6 +62,7 @@ test.each<[JsonObject, string]>([
   [{ dns_names: '{{workload.name}}.example.org' }, 'part of the SPIFFE ID'],
   [{ dns_names: '*.example.org' }, 'not a hostname'],
   [{ ttl: '17h' }, 'ttl must be at most 57600s'],
+  [{ jwt_ttl: '17h' }, 'jwt_ttl must be at most 57600s'],
 ])('refuses the role %j', async (role, message) => {
   const mount = await openMount();
   await expect(mount.request('write', 'role/web', role)).rejects.toThrow(message);
@@ -98,12 +99,42 @@ test.each([
   const csr = buildCsrPem({ key, commonName: 'admin', names, extensions: [buildCaBasicConstraints(1)] });
   const svid = await mintCertificate(mount, { csr, workload: 'name=orders' });
   expect(svid.subjectAltName).toBe('DNS:orders.svc, URI:spiffe://example.org/host/h1/orders');
-  expect([svid.subject, svid.ca, svid.checkPrivateKey(key.key)]).toEqual([undefined, false, true]);
+  expect([svid.subject, svid.ca, svid.checkPrivateKey(key.key)]).toEqual([
+    expect.stringMatching(/^CN=orders\.svc\nserialNumber=\w+$/),
+    false,
+    true,
+  ]);
   const files = { svid: svid.toString(), roots: await readText(mount, 'trust_bundle/pem') };
   for (const purpose of ['sslclient', 'sslserver']) {
     const args = `verify -x509_strict -purpose ${purpose} -attime ${mount.nowMs() / 1000} -CAfile roots svid`;
     expect(runOpenssl(args.split(' '), files).output).toBe('svid: OK\n');
   }
+});
+
+// The serial numbers are from `printf %s ID | sha256sum | cut -c 1-32`.
+test.each([
+  ['a', [], 'serialNumber=e24fa3f28da9193ede1d7ec404257737'],
+  ['b', [], 'serialNumber=2bfa3bc89849bf43840274bbb8c1784d'],
+  ['a', [`${'x'.repeat(60)}.svc`, 'web'], `CN=${'x'.repeat(60)}.svc\nserialNumber=e24fa3f28da9193ede1d7ec404257737`],
+  ['a', [`${'x'.repeat(61)}.svc`, 'web'], 'serialNumber=e24fa3f28da9193ede1d7ec404257737'],
+])('derives the subject of the workload %s with the DNS names %j', async (name, dns_names, subject) => {
+  const mount = await openAs('h1', { ...hostRole, dns_names });
+  expect((await mintCertificate(mount, { public_key: publicKey, workload: { name } })).subject).toBe(subject);
+});
+
+test('gives JWT-SVIDs the lifetime jwt_ttl, and otherwise ttl', async () => {
+  const mount = await openMount();
+  const mintBoth = async (role: JsonObject, request: JsonObject = {}): Promise<readonly number[]> => {
+    await mount.request('write', 'role/web', role);
+    const { validToDate } = await mintCertificate(mount, { public_key: publicKey, ...request });
+    const { exp = 0, iat = 0 } = decodeJwt(await mintToken(mount, request));
+    return [validToDate.getTime() / 1000 - iat, exp - iat];
+  };
+  expect(await mintBoth({ ttl: '1h', jwt_ttl: '5m' })).toEqual([3600, 300]);
+  expect(await mintBoth({}, { ttl: '30m' })).toEqual([1800, 300]);
+  expect(await mintBoth({ ttl: '1m' })).toEqual([60, 300]);
+  expect((await mount.request('read', 'role/web')).data).toMatchObject({ ttl: 60, jwt_ttl: 300 });
+  expect(await mintBoth({ jwt_ttl: 0 })).toEqual([60, 60]);
 });
 
 test('mints a batch in order without a fact, or else nothing', async () => {

@@ -88,24 +88,26 @@ interface MintTerms {
   readonly warnings: readonly string[];
 }
 
-function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>): MintTerms {
+function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>, kind: 'x509' | 'jwt'): MintTerms {
   const config = requireConfig(call.state);
   const role = findRole(call.state, name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" does not exist`);
   const issuers = requireIssuers(call.state);
-  const wantedSeconds = ttl || role.ttlSeconds;
+  const [roleField, roleSeconds] =
+    kind === 'jwt' && role.jwtTtlSeconds > 0 ? ['jwt_ttl', role.jwtTtlSeconds] : ['ttl', role.ttlSeconds];
+  const wantedSeconds = ttl || roleSeconds;
   const issuerSeconds = (issuers.active.endMs - roundDownToSecond(call.now)) / 1000;
   if (issuerSeconds <= 0 || isMisdatedIssuer(call, issuers.active))
     throw new LockstepError(
       'unavailable',
       `the issuer ${issuerSeconds <= 0 ? 'has expired' : 'is not valid yet'}; try again, and read the mount's rotation if this persists`,
     );
-  const seconds = Math.min(wantedSeconds, role.ttlSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
+  const seconds = Math.min(wantedSeconds, roleSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
   const limit =
     seconds === issuerSeconds
       ? "the issuer's expiry"
-      : seconds === role.ttlSeconds
-        ? "the role's ttl"
+      : seconds === roleSeconds
+        ? `the role's ${roleField}`
         : "the mount's max_lease_ttl";
   const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
   return { config, role, issuers, expiresMs: roundDownToSecond(call.now) + 1000 * seconds, warnings };
@@ -113,7 +115,7 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
 
 /** Mints one X.509-SVID, or a batch. If one request of a batch is invalid, none is returned. */
 export async function mintX509(call: Call, fields: FieldValues<typeof mintX509Fields>): Promise<Decision<SpiffeFact>> {
-  const terms = resolveTerms(call, fields);
+  const terms = resolveTerms(call, fields, 'x509');
   const svids =
     fields.requests.length === 0
       ? mintCertificate(call, terms, fields)
@@ -179,7 +181,7 @@ function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>
 export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
   const [audience, ...otherAudiences] = fields.audience;
   if (audience === undefined) throw fieldError('audience', 'is required');
-  const { config, role, issuers, expiresMs, warnings } = resolveTerms(call, fields);
+  const { config, role, issuers, expiresMs, warnings } = resolveTerms(call, fields, 'jwt');
   const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, fields.workload) };
   const spiffeId = renderSpiffeId(role, config.trustDomain, values);
   if (config.isOidcCompatible && spiffeId.length > oidcSubjectLengthMax)

@@ -46,6 +46,7 @@ export const roleFields = {
     }),
   ),
   ttl: durationField({ description: 'Lifetime of the SVIDs', creationDefault: { value: defaultTtlSeconds } }),
+  jwt_ttl: durationField({ description: 'Lifetime of the JWT-SVIDs, if it should differ from ttl; 0 uses ttl' }),
   use_jti_claim: booleanField({ description: 'Give each JWT-SVID a unique jti claim' }),
   dns_names: refuseNull(
     listField({ description: 'DNS names of the X.509-SVIDs; may have placeholders', max: dnsNamesMax }),
@@ -78,9 +79,9 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
   const role = mergeRole(findRole(call.state, fields.name), fields);
   if (role.template === '') throw fieldError('template', 'is required');
   const ttlSecondsMax = computeLeafTtlSecondsMax(getIssuerTtlSeconds(config));
-  if (role.ttlSeconds > ttlSecondsMax)
+  if (getLongestTtlSeconds(role) > ttlSecondsMax)
     throw fieldError(
-      'ttl',
+      role.ttlSeconds > ttlSecondsMax ? 'ttl' : 'jwt_ttl',
       `must be at most ${ttlSecondsMax}s, two thirds of key_lifetime; lower it or raise key_lifetime`,
     );
   const parsed = parseRole(role);
@@ -100,7 +101,7 @@ export async function getUncoveredRoleWarnings(state: ReadableState, config: Con
   const limit = computeLeafTtlSecondsMax(getIssuerTtlSeconds(config));
   const scanned = ignoreConflicts(state, 'the roles cause only a warning');
   const keys = await scanned.keys({ prefix: rolePrefix, limit: listedMax });
-  const isUncovered = (name: string): boolean => (findRole(scanned, name)?.ttlSeconds ?? 0) > limit;
+  const isUncovered = (name: string): boolean => getLongestTtlSeconds(findRole(scanned, name)) > limit;
   const names = await filterYielding(
     keys.map((key) => key.slice(rolePrefix.length)),
     isUncovered,
@@ -109,14 +110,18 @@ export async function getUncoveredRoleWarnings(state: ReadableState, config: Con
     names.slice(0, rolesPerWarningMax).join(', ') + (names.length > rolesPerWarningMax ? ' and others' : '');
   return names.length === 0
     ? []
-    : [`SVIDs may be shortened unless you lower the ttl to ${limit}s in these roles: ${listed}.`];
+    : [`SVIDs may be shortened unless you lower ttl and jwt_ttl to ${limit}s in these roles: ${listed}.`];
 }
+
+const getLongestTtlSeconds = (role: Role | undefined): number =>
+  Math.max(role?.ttlSeconds ?? 0, role?.jwtTtlSeconds ?? 0);
 
 function mergeRole(before: Role | undefined, fields: FieldValues<typeof roleFields>): Role {
   return {
     name: fields.name,
     template: fields.template ?? before?.template ?? '',
     ttlSeconds: (fields.ttl ?? before?.ttlSeconds) || defaultTtlSeconds,
+    jwtTtlSeconds: fields.jwt_ttl ?? before?.jwtTtlSeconds ?? 0,
     hasJtiClaim: fields.use_jti_claim ?? before?.hasJtiClaim ?? false,
     dnsNames: fields.dns_names ?? before?.dnsNames ?? [],
     allowedWorkloads: fields.allowed_workloads ?? before?.allowedWorkloads ?? [],
@@ -130,6 +135,7 @@ export function readRole(call: Call, { name }: { readonly name: string }): Decis
     name,
     template: role.template,
     ttl: role.ttlSeconds,
+    jwt_ttl: role.jwtTtlSeconds,
     use_jti_claim: role.hasJtiClaim,
     dns_names: role.dnsNames,
     allowed_workloads: role.allowedWorkloads,

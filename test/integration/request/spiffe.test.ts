@@ -102,6 +102,21 @@ test('renewed SVIDs of both kinds share one entity, which an ID in another case 
   expect(await logInWithJwt(await mintJwt('web'))).toMatchObject({ status: 403 });
 });
 
+test("an SVID's common name selects neither an entity nor a role of the cert method", async () => {
+  await write('team/spiffe/role/named', { template: '/{{workload.name}}', allowed_workloads: '*', dns_names: 'admin' });
+  const { text: certificate } = await node.call('GET', 'team/spiffe/trust_bundle/pem');
+  await write('team/sys/auth/cert', { type: 'cert' });
+  await write('team/auth/cert/certs/any', { certificate, allowed_dns_sans: 'admin' });
+  const logInAs = async (name: string) => {
+    const svid = await write('team/spiffe/role/named/mintx509', { public_key: publicKey, workload: { name } });
+    return await logIn(createAgent(svid['certificate']), 'team/auth/cert');
+  };
+  const { body } = await node.call('GET', `team/identity/entity/id/${(await logInAs('a')).entity}`);
+  expect(body).toMatchObject({ data: { aliases: [{ name: 'spiffe://example.org/a' }] } });
+  await write('team/auth/cert/certs/any', { certificate, allowed_common_names: 'admin' });
+  expect((await logInAs('a')).status).toBe(400);
+});
+
 test("a workload cannot revoke another's token by repeating its idempotency key", async () => {
   const logInAs = async (name: string) => {
     const headers = { authorization: `Bearer ${await mintJwt(name)}`, 'idempotency-key': 'shared-by-two-workloads' };

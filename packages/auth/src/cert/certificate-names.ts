@@ -1,9 +1,14 @@
 import type { X509Certificate } from 'node:crypto';
+import { isSvidSubject } from '@lockstep/spiffe/svid-subject';
 import * as oids from '@lockstep/x509/oids';
 import { getAttributeValues } from '@lockstep/x509/path/distinguished-name';
 
 /** Subject attributes and subject alternative names of a certificate. */
 export interface CertificateNames {
+  /**
+   * Empty for an SVID of Lockstep, whose common name only repeats a DNS name. Several workloads can share that name, and another
+   * certificate can have it as its identity.
+   */
   readonly commonName: string;
   readonly dns: readonly string[];
   readonly emails: readonly string[];
@@ -22,13 +27,14 @@ export function readCertificateNames(certificate: X509Certificate, subject: Uint
   const alternatives = parseAlternativeNames(certificate.subjectAltName ?? '');
   const filterByKind = (kind: string): readonly string[] =>
     alternatives.filter((name) => name.kind === kind).map((name) => name.value);
+  const uris = filterByKind(kinds.uris);
   return {
-    commonName: getAttributeValues(subject, oids.commonName).at(-1) ?? '',
+    commonName: isSvidSubject(subject, uris) ? '' : (getAttributeValues(subject, oids.commonName).at(-1) ?? ''),
     organizations: getAttributeValues(subject, oids.organization),
     organizationalUnits: getAttributeValues(subject, oids.organizationalUnit),
     dns: filterByKind(kinds.dns),
     emails: filterByKind(kinds.emails),
-    uris: filterByKind(kinds.uris),
+    uris,
   };
 }
 
