@@ -16,6 +16,18 @@ export interface TemplateIdentity {
   readonly isPartial?: boolean;
   /** The identity for `deny` rules, if it has attributes that must not grant access. */
   readonly forDenyRules?: TemplateIdentity;
+  /** The login that issued the token. Undefined in policies, and for a token that another token created. */
+  readonly login?: TemplateLogin;
+}
+
+/**
+ * The values available under `identity.login.<accessor>` in a role's template. Clients that share an entity, such as the pods of
+ * one service account, each have their own.
+ */
+export interface TemplateLogin {
+  readonly mountAccessor: string;
+  /** The metadata that the auth method gave the token. */
+  readonly metadata: ReadonlyMap<string, string>;
 }
 
 /** The values available under `identity.entity` in a template. */
@@ -89,7 +101,11 @@ function withWorkCharge(lookup: IdentityPlaceholderResolver): IdentityPlaceholde
 }
 
 const aliasFields = /^identity\.entity\.aliases\.([^.]+)\.(?:(id|name)|(metadata|custom_metadata)\.(.+))$/;
+const loginFields = /^identity\.login\.([^.]+)\.metadata\.(.+)$/;
 const groupFields = /^identity\.groups\.(ids|names)\.(.+?)\.(?:(id|name)|metadata\.(.+))$/;
+
+/** Reports whether a placeholder's name, without its braces, refers to the token's login. */
+export const isLoginPlaceholder = (name: string): boolean => name.trim().startsWith('identity.login.');
 
 function parseLookup(name: string): IdentityPlaceholderResolver | undefined {
   if (name === 'identity.entity.id') return ({ entity }) => entity?.id;
@@ -98,6 +114,8 @@ function parseLookup(name: string): IdentityPlaceholderResolver | undefined {
   if (key !== undefined) return ({ entity }) => entity?.metadata.get(key);
   const alias = aliasFields.exec(name);
   if (alias !== null) return createAliasLookup(alias);
+  const login = loginFields.exec(name);
+  if (login !== null) return createLoginLookup(login);
   const group = groupFields.exec(name);
   return group === null ? undefined : createGroupLookup(group);
 }
@@ -108,6 +126,10 @@ function createAliasLookup([, accessor, attribute, kind, key = '']: RegExpExecAr
     if (attribute !== undefined) return attribute === 'id' ? alias?.id : alias?.name;
     return (kind === 'metadata' ? alias?.metadata : alias?.customMetadata)?.get(key);
   };
+}
+
+function createLoginLookup([, accessor, key = '']: RegExpExecArray): IdentityPlaceholderResolver {
+  return ({ login }) => (login?.mountAccessor === accessor ? login?.metadata.get(key) : undefined);
 }
 
 function createGroupLookup([, by, value, attribute, key = '']: RegExpExecArray): IdentityPlaceholderResolver {

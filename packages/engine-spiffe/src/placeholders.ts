@@ -1,6 +1,6 @@
 // The `{{identity.…}}` and `{{workload.…}}` placeholders of a role.
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import { isLoginPlaceholder, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 
 /** The source of placeholder values. */
 export interface TemplateValues {
@@ -32,8 +32,11 @@ export function requirePlaceholderValue(field: string, name: string, values: Tem
   const lookup = parseIdentityTemplate(`{{${name}}}`, refuse)?.find((part) => typeof part === 'function');
   const value = lookup?.(values.identity) ?? values.sample;
   if (value !== undefined) return value;
+  const token = isLoginPlaceholder(name)
+    ? 'from a login at that mount, whose metadata has it'
+    : 'whose entity is in this namespace and has it';
   throw new LockstepError(
     'invalid-input',
-    `the role needs {{${name}}}, which the caller's identity lacks; use a token whose entity is in this namespace and has it`,
+    `the role needs {{${name}}}, which the caller's identity lacks; use a token ${token}`,
   );
 }

@@ -60,6 +60,7 @@ describe('rejects a policy that cannot be enforced as written', () => {
       rule(`a/{{${name}}}`),
       `uses "${name}", which is not an identity attribute`,
     ]),
+    [rule('a/{{ identity.login.auth_kubernetes_1.metadata.pod_name }}'), 'only the templates of roles'],
     [rule('a/x{{identity.entity.id}}/+b'), 'may contain "+" only as a whole segment'],
   ])('%j', (text, message) => {
     expect(refusalOf(text)).toContain(message);

@@ -1,4 +1,4 @@
-import { parseIdentityTemplate, type IdentityTemplate } from '@lockstep/contract/identity-template';
+import { isLoginPlaceholder, parseIdentityTemplate, type IdentityTemplate } from '@lockstep/contract/identity-template';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   type HclBlock,
@@ -63,6 +63,9 @@ export function compilePolicy(
       throw createPolicySyntaxError(text, at, `the path ${quoteTruncated(path)} ${rule}`);
     };
     const template = parseIdentityTemplate(path, refuse);
+    // ACLs are cached for each entity, and a child token would escape such a deny rule.
+    if (path.split('{{').slice(1).some(isLoginPlaceholder))
+      refuse('uses identity.login, which only the templates of roles can use');
     const sample = template === undefined ? path : renderSamplePath(template);
     requirePath(sample, refuse);
     const permissions = parsePermissions(text, body);

@@ -95,12 +95,14 @@ class ServiceAccounts {
 
   async token(
     account: string,
-    options: { readonly audience?: string; readonly issuedMs?: number } = {},
+    options: { readonly audience?: string; readonly issuedMs?: number; readonly pod?: object } = {},
   ): Promise<string> {
     const [namespace, name] = account.split('/');
     const issued = Math.floor((options.issuedMs ?? this.#nowMs()) / 1000);
     const { id, privateKey } = this.#requireKey();
-    return await new SignJWT({ 'kubernetes.io': { namespace, serviceaccount: { name, uid: this.getUid(account) } } })
+    return await new SignJWT({
+      'kubernetes.io': { namespace, serviceaccount: { name, uid: this.getUid(account) }, pod: options.pod },
+    })
       .setProtectedHeader({ alg: 'RS256', kid: id })
       .setIssuer(issuer)
       .setAudience([options.audience ?? issuer])

@@ -21,6 +21,8 @@ export interface ServiceAccount {
   readonly audiences: readonly string[];
   /** Name of the Secret that holds a legacy token. Empty for other tokens. */
   readonly secretName: string;
+  /** The pod that the token is bound to. */
+  readonly pod: { readonly name: string; readonly uid: string } | undefined;
 }
 
 interface InvalidToken {
@@ -163,7 +165,22 @@ function parseAccount(
   if (namespace === undefined || name === undefined || typeof uid !== 'string' || uid === '')
     return { reason: 'the token does not belong to a service account' };
   const secretName = claims['kubernetes.io/serviceaccount/secret.name'];
-  return { namespace, name, uid, audiences, secretName: typeof secretName === 'string' ? secretName : '' };
+  return {
+    namespace,
+    name,
+    uid,
+    audiences,
+    secretName: typeof secretName === 'string' ? secretName : '',
+    pod: readPod(claims),
+  };
+}
+
+function readPod(claims: ParsedToken['claims']): ServiceAccount['pod'] {
+  const bound = claims['kubernetes.io'];
+  const pod = isObject(bound) ? bound['pod'] : undefined;
+  if (!isObject(pod)) return undefined;
+  const { name, uid } = pod;
+  return typeof name === 'string' && typeof uid === 'string' ? { name, uid } : undefined;
 }
 
 function getAudiences({ claims }: ParsedToken): readonly string[] {

@@ -11,7 +11,7 @@ import {
   type KubernetesRole,
 } from './facts.generated.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
-import { authenticateServiceAccount } from './authenticate-account.ts';
+import { authenticateServiceAccount, type ServiceAccount } from './authenticate-account.ts';
 import {
   type AliasMetadata,
   type AuthenticatedClient,
@@ -51,14 +51,14 @@ export async function logIn(
   };
 }
 
-/** Checks that the role allows the service account. Returns the account's Secret name and its metadata annotations. */
+/** Checks that the role allows the service account. Returns what its token and its annotations add to the metadata. */
 async function authorizeClient(call: Call, role: KubernetesRole, client: AuthenticatedClient): Promise<AccountDetails> {
   await requireBound(call, role, client);
-  return { secretName: client.account.secretName, annotations: await fetchAliasMetadata(call, client) };
+  const { secretName, pod } = client.account;
+  return { secretName, pod, annotations: await fetchAliasMetadata(call, client) };
 }
 
-interface AccountDetails {
-  readonly secretName: string;
+interface AccountDetails extends Pick<ServiceAccount, 'secretName' | 'pod'> {
   readonly annotations: AliasMetadata;
 }
 
@@ -103,7 +103,8 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
   if (role === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(role, { name: login.accountName, namespace: login.namespace });
-  const details = login.jwt === '' ? { secretName: '', annotations: {} } : await revalidateAccount(call, role, login);
+  const details =
+    login.jwt === '' ? { secretName: '', pod: undefined, annotations: {} } : await revalidateAccount(call, role, login);
   return { reply: {}, login: buildGrant(role, details, login) };
 }
 
@@ -121,7 +122,7 @@ async function revalidateAccount(call: Call, role: KubernetesRole, login: Kubern
 
 function buildGrant(
   role: KubernetesRole,
-  { secretName, annotations }: AccountDetails,
+  { secretName, pod, annotations }: AccountDetails,
   login: KubernetesLogin,
 ): LoginGrant {
   const metadata = {
@@ -144,7 +145,8 @@ function buildGrant(
     alias: { name: isByName ? `${login.namespace}/${login.accountName}` : login.accountUid, metadata: aliasMetadata },
     groups: [],
     displayName: `${login.namespace}-${login.accountName}`,
-    metadata: { ...metadata, role: role.name },
+    // The pod is not in the alias, which all pods of the account share.
+    metadata: { ...metadata, ...(pod && { pod_name: pod.name, pod_uid: pod.uid }), role: role.name },
     tokenSettings: parseStoredTokenSettings(role.tokenSettings),
     payload: kubernetesLoginCodec.encode(login),
     allowsAddedPolicies: true,

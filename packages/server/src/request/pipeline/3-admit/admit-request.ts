@@ -59,7 +59,7 @@ function admit(
   if (scope.id !== rootNamespace && !mount.isNamespaced && route.isNamespaced !== true) throw createRootOnlyError();
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   const parsed = resolution.parse();
-  const caller = principal === undefined ? undefined : new RequestCaller(principal, scope, target);
+  const caller = principal === undefined ? undefined : new RequestCaller(host, principal, scope, target);
   const call = createRequestCall(host, request, { mount, caller, now, deadline });
   if (!isPublic && acl !== undefined)
     requireAllowedByPolicy(host, request, {

@@ -1,15 +1,18 @@
 // Describes the client of a request to its handler. Few handlers use the expensive properties, so those are getters.
 // They are in classes because V8 defines the getters of an object literal again for each object.
+import { toMetadataMap } from '@lockstep/auth/identity/read-identity';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Caller, RequestNetworkOrigin } from '@lockstep/contract/engine';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Secret } from '@lockstep/contract/secret';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
 import type { Principal } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
-import type { Scope } from '../../scope.ts';
+import type { StateReader } from '../../host-interfaces.ts';
+import { getRoutingState, type Scope } from '../../scope.ts';
 
 /** The token of a request, and its permissions on the request's path. */
 export class RequestCaller implements Caller {
@@ -22,10 +25,12 @@ export class RequestCaller implements Caller {
   readonly isFromOtherNamespace: boolean;
   readonly entityId: string;
   readonly hasAccessUnder: Principal['acl']['grantsBelow'];
+  readonly #host: StateReader;
+  readonly #scope: Scope;
   readonly #principal: Principal;
   readonly #target: AclRequestPath;
 
-  constructor(principal: Principal, scope: Scope, target: AclRequestPath) {
+  constructor(host: StateReader, principal: Principal, scope: Scope, target: AclRequestPath) {
     const { token, acl } = principal;
     this.tokenId = token.id;
     this.accessor = token.accessor;
@@ -36,6 +41,8 @@ export class RequestCaller implements Caller {
     this.isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
     this.entityId = token.entityId;
     this.hasAccessUnder = acl.grantsBelow;
+    this.#host = host;
+    this.#scope = scope;
     this.#principal = principal;
     this.#target = target;
   }
@@ -45,8 +52,13 @@ export class RequestCaller implements Caller {
   }
 
   get identity(): TemplateIdentity {
-    const { identity } = this.#principal;
-    return identity === undefined || this.isFromOtherNamespace ? emptyIdentity : toTemplateIdentity(identity);
+    const { identity, token } = this.#principal;
+    if (identity === undefined || this.isFromOtherNamespace) return emptyIdentity;
+    const shared = toTemplateIdentity(identity);
+    // Only a login's token has a mount. The metadata of any other token is whatever its creator chose.
+    const mount = readMountTable(getRoutingState(this.#host, this.#scope.mounts)).byId.get(token.loginMount);
+    if (mount === undefined) return shared;
+    return { ...shared, login: { mountAccessor: mount.accessor, metadata: toMetadataMap(token.meta) } };
   }
 }
 
