@@ -51,8 +51,9 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.external.test.ts': isRoot ? 0 : 2,
   // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
-  'test/kubelet/csi-driver.test.ts': 17,
+  'test/kubelet/csi-driver.test.ts': 18,
   // Mounting a file system requires root.
+  'test/integration/agent/pod-volume.external.test.ts': isRoot ? 0 : 5,
   'test/integration/audit/trail-under-load.external.test.ts': isRoot ? 0 : 1,
 };
 

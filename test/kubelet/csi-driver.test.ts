@@ -1,7 +1,7 @@
 // Runs docs/delivery/kubernetes.md with a real kubelet, and then interrupts the driver and Lockstep. The tests run in order.
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
@@ -52,6 +52,7 @@ beforeAll(async () => {
       token_reviewer_jwt: plane.adminToken,
     },
     'sys/mounts/apps': { type: 'kv-v2' },
+    'sys/mounts/pki': { type: 'pki' },
     'sys/mounts/database': { type: 'database' },
     'database/config/shop': {
       plugin_name: 'postgresql-database-plugin',
@@ -97,10 +98,13 @@ async function schedule(name: string): Promise<string> {
 const getTargetPath = (pod: unknown, volume = 'lockstep'): string =>
   `/var/lib/kubelet/pods/${getString(pod, 'metadata', 'uid')}/volumes/kubernetes.io~csi/${volume}/mount`;
 
-async function createPod(name: string, volumeAttributes: object, serviceAccountName = 'orders'): Promise<string> {
+async function createPod(name: string, volumeAttributes: object, spec: object = {}): Promise<string> {
   const containers = [{ name: 'app', image: 'app', volumeMounts: [{ name: 'lockstep', mountPath: '/run/lockstep' }] }];
   const volumes = [{ name: 'lockstep', csi: { driver: 'csi.lockstep', readOnly: true, volumeAttributes } }];
-  await plane.request('POST', pods, { metadata: { name }, spec: { serviceAccountName, containers, volumes } });
+  await plane.request('POST', pods, {
+    metadata: { name },
+    spec: { serviceAccountName: 'orders', containers, volumes, ...spec },
+  });
   return await schedule(name);
 }
 
@@ -159,7 +163,14 @@ const driverSocket = '/var/lib/kubelet/plugins_registry/csi.lockstep.sock';
 const toEntries = (map: { readonly [key: string]: string }) =>
   Object.entries(map).map(([key, value]) => ({ key, value }));
 const publish = (targetPath: string, request: Partial<PublishRequest>) =>
-  call(driverSocket, csi.publish, { targetPath, isReadOnly: true, secrets: [], context: [], ...request });
+  call(driverSocket, csi.publish, {
+    targetPath,
+    capability: undefined,
+    isReadOnly: true,
+    secrets: [],
+    context: [],
+    ...request,
+  });
 const fetchSvid = async (volume: string) =>
   (await call(join(volume, 'socket'), workloadApi.fetchX509Svid, {})).svids[0];
 
@@ -270,7 +281,7 @@ test("does not let a pod claim another's identity, even with that pod's token", 
     'csi.storage.k8s.io/pod.uid': getString(await plane.request('GET', `${pods}/orders`), 'metadata', 'uid'),
     [tokensKey]: tokens,
   };
-  const volume = await createPod('intruder', { ...attributes, ...claims }, 'intruder');
+  const volume = await createPod('intruder', { ...attributes, ...claims }, { serviceAccountName: 'intruder' });
   expect(await waitForMountFailure('intruder')).toContain('service account name not authorized');
   await expect(
     publish(volume, { secrets: toEntries({ [tokensKey]: tokens }), context: toEntries(attributes) }),
@@ -292,6 +303,18 @@ test('mounts once if the kubelet repeats a call that is still running, and unmou
   for (const _ of [1, 2]) await call(driverSocket, csi.unpublish, { targetPath });
   expect(readdirSync(dirname(targetPath))).toEqual([]);
   rmSync(dirname(targetPath), { recursive: true });
+  await waitForRevocation(user);
+});
+
+test("gives the files to the pod's fsGroup, and tells Lockstep the pod's name", async () => {
+  const volume = await createPod('grouped', attributes, { securityContext: { fsGroup: 999 } });
+  const { user } = await readAccount(volume);
+  expect(statSync(join(volume, 'svid.key'))).toMatchObject({ uid: 0, gid: 999, mode: 0o100640 });
+  const token = readFileSync(join(volume, 'token'), 'utf8').trim();
+  const { body } = await lockstep.call('GET', 'auth/token/lookup-self', { token });
+  expect(body).toMatchObject({ data: { meta: { pod_name: 'grouped' } } });
+  await plane.request('DELETE', `${pods}/grouped`);
+  await waitForDeletion('grouped');
   await waitForRevocation(user);
 });
 

@@ -26,7 +26,8 @@ metadata:
 spec:
   attachRequired: false
   volumeLifecycleModes: [Ephemeral]
-  fsGroupPolicy: None
+  # The driver gives the files to the pod's fsGroup itself, because it replaces them while the pod runs.
+  fsGroupPolicy: File
   podInfoOnMount: true
   requiresRepublish: true
   # A Lockstep token and its leases end soon after the pod's token that logged in. The kubelet replaces that token daily at the latest.

@@ -5,8 +5,9 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { serveMetrics } from '../daemon/metrics.ts';
 import { type AddMethod, serveUnary } from '../grpc-methods.ts';
 import { listenInDirectory } from '../listen-in-directory.ts';
+import { acceptAnyAuthority } from '../socket/accept-any-authority.ts';
 import { type AgentContextOptions, openAgentContext } from '../workload/context.ts';
-import { csi, registration } from './messages.ts';
+import { csi, mountGroupCapability, registration } from './messages.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { parseSpiffeRole } from './volume-attributes.ts';
 import type { DriverSettings } from './volume-request.ts';
@@ -42,13 +43,13 @@ export async function startCsiDriver(options: AgentContextOptions, settings: Csi
   });
   serveUnary(add, csi.getPluginInfo, () => ({ name, version }));
   serveUnary(add, csi.getNodeInfo, () => ({ nodeId: nodeName }));
-  for (const method of [csi.getPluginCapabilities, csi.getNodeCapabilities, csi.probe])
-    serveUnary(add, method, () => ({}));
+  serveUnary(add, csi.getNodeCapabilities, () => ({ capabilities: [mountGroupCapability] }));
+  for (const method of [csi.getPluginCapabilities, csi.probe]) serveUnary(add, method, () => ({}));
   serveUnary(add, csi.publish, (request) => volumes.publish(request).then(() => ({})));
   serveUnary(add, csi.unpublish, ({ targetPath }) => volumes.unpublish(targetPath).then(() => ({})));
 
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  const listener = createServer((connection) => injector.injectConnection(connection));
+  const listener = createServer((connection) => injector.injectConnection(acceptAnyAuthority(connection)));
   listener.on('error', (error) => context.log('warn', `the driver's socket failed: ${error.message}`));
   const socket = { directory: join(kubeletDirectory, 'plugins_registry'), name: `${name}.sock`, mode: 0o600 };
   const close = async (): Promise<void> => {

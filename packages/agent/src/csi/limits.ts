@@ -10,6 +10,8 @@ export const filesAliasedLengthMax: number = 128 * 1024;
 export const attributeBytesMax = 1_024;
 /** Maximum PKI certificates of a volume. Each has a key to generate, and a trust bundle in the state. */
 export const certificatesPerVolumeMax = 16;
+/** Maximum `fsGroup`, as in Kubernetes. */
+export const groupIdMax: number = 2 ** 31 - 1;
 
 /** Time for a volume's first files. The kubelet waits for two minutes, and then cannot tell whether the volume is mounted. */
 export const firstDeliveryTimeoutMs = 60_000;

@@ -16,6 +16,7 @@ import { startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
 import { firstDeliveryPollMs, firstDeliveryTimeoutMs, volumeBytesMax } from './limits.ts';
 import { bindDirectory, findMountedDevice, mountTmpfs, removeMount } from './mounts.ts';
+import { expandPodVariables } from './pod-variables.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 import type { VolumeSpec } from './volume-attributes.ts';
 
@@ -54,13 +55,14 @@ export class PodVolume {
     await bindDirectory(join(this.#root, 'files'), request.targetPath);
   }
 
-  start({ name, token }: VolumeRequest, { role, ...spec }: VolumeSpec): Workload {
+  start({ name, groupId, token }: VolumeRequest, { role, ...spec }: VolumeSpec): Workload {
     const jwt = (): string => (this.#request?.token ?? token).revealText();
     this.#workload = startWorkload(this.#context, {
       ...spec,
       name,
-      // A container may run as any user. On the node, only root can enter the parents of the directory and the target.
-      access: { kind: 'everyone' },
+      files: spec.files.map((file) => expandPodVariables(file, name)),
+      // Without a group, a container may run as any user. On the node, only root can enter the parents of the directory and the target.
+      access: groupId === undefined ? { kind: 'everyone' } : { kind: 'group', groupId },
       directory: join(this.#root, 'files'),
       stateDirectory: join(this.#root, 'workload'),
       login: { kind: 'own', login: { method: 'kubernetes', mount: this.#settings.authPath, role, jwt } },

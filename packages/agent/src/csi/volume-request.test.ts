@@ -1,4 +1,4 @@
-// test/kubelet has the tests that need mounts or a kubelet.
+// test/kubelet and test/integration/agent/pod-volume.external.test.ts have the tests that need mounts or a kubelet.
 import { inspect } from 'node:util';
 import { UnsecuredJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
@@ -20,7 +20,10 @@ const token = createToken('uid-1');
 const toEntry = (value: string) => ({ key: 'csi.storage.k8s.io/serviceAccount.tokens', value });
 const tokens = (jwt: string, audience = 'lockstep') => toEntry(JSON.stringify({ [audience]: { token: jwt } }));
 const parse = (request: Partial<PublishRequest>) =>
-  parseVolumeRequest({ targetPath, isReadOnly: true, secrets: [], context: [tokens(token)], ...request }, settings);
+  parseVolumeRequest(
+    { targetPath, capability: undefined, isReadOnly: true, secrets: [], context: [tokens(token)], ...request },
+    settings,
+  );
 
 describe("the kubelet's request", () => {
   it.each(['context', 'secrets'])('may have the token in %s, and does not print it', (field) => {
@@ -42,6 +45,8 @@ describe("the kubelet's request", () => {
 
   it.each<[string, Partial<PublishRequest>, string]>([
     ['a writable volume', { isReadOnly: false }, 'readOnly'],
+    ['a group that is a name', { capability: { mount: { group: 'root' } } }, 'fsGroup'],
+    ['a group that chown ignores', { capability: { mount: { group: '4294967295' } } }, 'fsGroup'],
     ['no token', { context: [] }, 'no token'],
     ['a token for another audience', { context: [tokens(token, 'other')] }, 'no token'],
     ['malformed tokens', { context: [toEntry(`${token}"}}`)] }, 'no token'],

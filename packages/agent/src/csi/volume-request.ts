@@ -3,6 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { Secret } from '@lockstep/contract/secret';
 import { decodeJwt } from 'jose';
 import { StatusError } from '../grpc-methods.ts';
+import { groupIdMax } from './limits.ts';
 import type { PublishRequest } from './messages.ts';
 
 export interface DriverSettings {
@@ -19,11 +20,13 @@ export interface DriverSettings {
 }
 
 export interface VolumeRequest {
-  /** `NAMESPACE/POD/VOLUME`, for logs. */
+  /** `NAMESPACE/POD/VOLUME`, for logs and for the variables in a certificate's names. */
   readonly name: string;
   readonly targetPath: string;
   /** The pod's `volumeAttributes`, which are not checked yet. */
   readonly attributes: { readonly [name: string]: string };
+  /** The pod's `fsGroup`. */
+  readonly groupId: number | undefined;
   /** The pod's service account token. */
   readonly token: Secret;
 }
@@ -52,8 +55,15 @@ export function parseVolumeRequest(request: PublishRequest, settings: DriverSett
     name: `${found.podName}/${volumeName}`,
     targetPath,
     attributes: Object.fromEntries(attributes),
+    groupId: parseGroupId(request.capability?.mount?.group ?? ''),
     token: found.token,
   };
+}
+
+function parseGroupId(group: string): number | undefined {
+  if (group === '') return undefined;
+  if (/^\d+$/.test(group) && Number(group) <= groupIdMax) return Number(group);
+  throw refuse(`the pod's fsGroup must be a number from 0 to ${groupIdMax}`);
 }
 
 /** @throws {StatusError} INVALID_ARGUMENT, unless the path is where the kubelet keeps a pod's CSI volume. */
