@@ -1,12 +1,16 @@
 import { spawn } from 'node:child_process';
+import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { requireApplied } from '@lockstep/client';
+import { type JsonObject, requireApplied } from '@lockstep/client';
+import { requireAppliedOutcome, requireText } from '@lockstep/client/rotation/responses';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../docs/page-commands.ts';
+import { reservePorts } from '../../support/cluster/ports.ts';
 import { shortWaitTimeoutMs } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
@@ -200,7 +204,7 @@ describe('lockstep run', () => {
   });
 
   it('renews a lease and its token', async () => {
-    const path = await cluster.createRole('renewed', { default_ttl: 4 });
+    const path = await cluster.createRole('renewed', { default_ttl: 16 });
     const policies = [await cluster.createPolicy('renewed', [path])];
     const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ttl: 20 });
     const start = cluster.node.audited.length;
@@ -258,6 +262,200 @@ describe('lockstep run -restart', () => {
     child.kill();
     await ended;
     expect(await cluster.listLeases(path)).toEqual([]);
+  });
+});
+
+describe('lockstep run, when its credentials end,', () => {
+  const script = `trap 'echo stopped; exit 0' TERM; echo $DB_USERNAME ready; idle`;
+
+  it.each([
+    ['-restart', { ttl: 8, explicit_max_ttl: 10 }],
+    ['-stop-timeout 5s', { ttl: 10, renewable: false }],
+  ])('warns and stops the command, with %s and the token %j', async (options, settings) => {
+    const path = await cluster.createRole('ending');
+    const policies = [await cluster.createPolicy('ending', [path])];
+    const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ...settings });
+    expect(await run(`${options} -env DB=${path}`, script, { LOCKSTEP_TOKEN }).ended).toEqual({
+      status: 2,
+      out: expect.stringMatching(/ready\nstopped\n$/),
+      error: expect.stringMatching(/token cannot be extended beyond 2[^]*was stopped, because the token has expired/),
+    });
+  });
+
+  it('stops the command at the end of a lease that it cannot replace', async () => {
+    const path = await cluster.createRole('capped', { default_ttl: 2, max_ttl: 2 });
+    const { status, error } = await run(`-env DB=${path}`, script).ended;
+    expect([status, error]).toEqual([2, expect.stringMatching(/cannot extend[^]*stopped, because the lease from/)]);
+  });
+
+  it('keeps the command through an outage, and stops it after a revocation', async () => {
+    const policies = [await cluster.createPolicy('revoked', ['secret/data/app'])];
+    const token = await cluster.createToken({ policies, no_default_policy: true });
+    const { output, ended, waitFor } = run('-restart -poll-interval 1s -env secret/app', script, {
+      LOCKSTEP_TOKEN: token,
+    });
+    await waitFor(/ready/);
+    await cluster.node.stop();
+    await waitFor(/cannot check the token/, 'error');
+    await cluster.node.open();
+    expect(output.out).toBe('ready\n');
+    await cluster.write('auth/token/revoke', { token });
+    expect(await ended).toMatchObject({ status: 2, out: 'ready\nstopped\n' });
+  });
+});
+
+describe('lockstep run -login', () => {
+  /** Returns the options for a role that can read a database account. */
+  async function createAppRole(name: string, settings: JsonObject = {}): Promise<string> {
+    const path = await cluster.createRole(name);
+    const token_policies = [await cluster.createPolicy(name, [path])];
+    await cluster.write(`auth/approle/role/${name}`, { role_id: name, token_policies, ...settings });
+    writeFileSync(
+      join(folder, name),
+      requireText(await cluster.write(`auth/approle/role/${name}/secret-id`), 'secret_id'),
+    );
+    return `-env DB=${path} -login approle,role_id=${name},secret_id_file=${name}`;
+  }
+
+  async function writeWrapped(file: string, path: string, data: JsonObject = {}): Promise<string> {
+    const outcome = await cluster.admin.request('write', path, data, { wrapSeconds: 600 });
+    const token = requireAppliedOutcome(outcome).wrapped?.token ?? '';
+    writeFileSync(join(folder, file), token);
+    return token;
+  }
+
+  const revokeLogins = () => cluster.write('sys/leases/revoke-prefix/auth/approle/login');
+
+  it.each([
+    ['ldap', /-login: method must be one of approle, .*gitlab/],
+    ['approle,hunter2', /must have the form METHOD,KEY=VALUE/],
+    ['approle,role_id=a,secret_id=hunter2', /-login: secret_id is unknown here/],
+    ['approle,role_id=a,secret_id_response_wrapping_path=a/b', /-login: secret_id_file is required/],
+    ['github-actions', /id-token: write/],
+    ['gitlab', /declare LOCKSTEP_ID_TOKEN/],
+  ])('rejects %s', async (login, message) => {
+    const result = await run(`-env secret/app -login ${login}`, 'echo started').ended;
+    expect(result).toEqual({ status: 1, out: '', error: expect.stringMatching(message) });
+    expect(result.error).not.toContain('hunter2');
+  });
+
+  it('ignores an inherited token, and revokes its own', async () => {
+    const options = await createAppRole('own');
+    const listTokens = async () => requireApplied(await cluster.admin.request('list', 'auth/token/accessors'))['keys'];
+    const before = await listTokens();
+    expect(await run(options, 'test $DB_USERNAME').ended).toEqual({ status: 0, out: '', error: '' });
+    expect(before).toEqual(expect.arrayContaining([await listTokens()].flat().map(String)));
+    expect(await run(`${options} -env secret/app`, 'echo started').ended).toMatchObject({ status: 2, out: '' });
+  });
+
+  it("logs in again before the token's maximum TTL, with a secret ID that it has unwrapped once", async () => {
+    const options = await createAppRole('wrapped', { token_ttl: 6, token_max_ttl: 6 });
+    const path = 'auth/approle/role/wrapped/secret-id';
+    await writeWrapped('wrapped', path);
+    const line = `-restart ${options},secret_id_response_wrapping_path=${path}`;
+    const { child, ended, waitFor } = run(line, 'echo $DB_USERNAME; idle');
+    await waitFor(/^(.+)\n(?!\1).+\n/);
+    rmSync(join(folder, 'wrapped'));
+    await waitFor(/^(.+\n){3}/);
+    child.kill();
+    expect(await ended).toMatchObject({ status: 'SIGTERM' });
+    await expectNoLeases('database/creds/wrapped');
+  });
+
+  it('refuses a secret ID that was wrapped again, or already unwrapped', async () => {
+    const options = `${await createAppRole('stolen')},secret_id_response_wrapping_path=auth/approle/role/stolen/secret-id`;
+    const secret_id = readFileSync(join(folder, 'stolen'), 'utf8');
+    const token = await writeWrapped('stolen', 'sys/wrapping/wrap', { secret_id });
+    const failure = (text: string) => ({ status: 2, out: '', error: expect.stringContaining(text) });
+    expect(await run(options, 'echo started').ended).toEqual(failure('was created at "sys/wrapping/wrap"'));
+    await cluster.write('sys/wrapping/unwrap', { token });
+    expect(await run(options, 'echo started').ended).toEqual(failure('someone else has the secret ID'));
+  });
+
+  it('logs in again after a revocation, and stops the command once it cannot', async () => {
+    const options = await createAppRole('twice', { secret_id_num_uses: 2 });
+    const { output, ended, waitFor } = run(
+      `-restart -poll-interval 1s ${options}`,
+      'echo $DB_USERNAME $DB_PASSWORD; idle',
+    );
+    await waitFor(/\n/);
+    await revokeLogins();
+    await waitFor(/\n.+\n/);
+    const [username, password] = output.out.split(/\s/).slice(2);
+    await cluster.query({ username, password });
+    await revokeLogins();
+    expect(await ended).toMatchObject({
+      status: 2,
+      error: expect.stringMatching(/was stopped, because .*cannot log in/),
+    });
+  });
+
+  it('renews its token without -restart, and stops the command at the maximum TTL', async () => {
+    const { status, error } = await run(await createAppRole('single', { token_ttl: 6, token_max_ttl: 8 }), 'idle')
+      .ended;
+    expect([status, error]).toEqual([2, expect.stringMatching(/cannot be extended[^]*because the token has expired/)]);
+  });
+});
+
+describe('lockstep run in CI', () => {
+  const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
+  function signJwt(aud: string | null): string {
+    const parts = [{ alg: 'RS256' }, { sub: 'job', aud, exp: Math.floor(Date.now() / 1_000) + 300 }];
+    const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+    return `${body}.${sign('sha256', Buffer.from(body), privateKey).toString('base64url')}`;
+  }
+
+  beforeAll(async () => {
+    await cluster.write('secret/data/ci', { data: { KEY: '50%0A\r\n\n::error::second' } });
+    await cluster.write('sys/auth/jwt', { type: 'jwt' });
+    await cluster.write('auth/jwt/config', {
+      jwt_validation_pubkeys: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    });
+    const token_policies = [await cluster.createPolicy('ci', ['secret/data/ci'])];
+    await cluster.write('auth/jwt/role/ci', {
+      role_type: 'jwt',
+      user_claim: 'sub',
+      bound_audiences: 'lockstep',
+      token_policies,
+    });
+  });
+
+  it("logs in with GitLab's ID token, and withholds it from the command", async () => {
+    const { ended } = run('-login gitlab,role=ci -env secret/ci', 'echo "[$VAULT_ID_TOKEN]"', {
+      VAULT_ID_TOKEN: signJwt('lockstep'),
+    });
+    expect(await ended).toEqual({ status: 0, out: '[]\n', error: '' });
+  });
+
+  it("requests GitHub's ID token, and masks each line of a value", async () => {
+    const server = createServer(({ url = '', headers }, response) => {
+      const query = new URLSearchParams(url.split('?')[1]);
+      if (headers.authorization !== 'Bearer job' || query.get('api-version') !== '2.0') response.writeHead(401).end();
+      else response.end(JSON.stringify({ value: signJwt(query.get('audience')) }));
+    });
+    const { http: port } = await reservePorts();
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const runJob = (keys: string, token: string) =>
+      run(`-env secret/ci -login github-actions,${keys}`, 'echo started', {
+        GITHUB_ACTIONS: 'true',
+        ACTIONS_ID_TOKEN_REQUEST_URL: `http://127.0.0.1:${port}/token?api-version=2.0`,
+        ACTIONS_ID_TOKEN_REQUEST_TOKEN: token,
+      }).ended;
+    const error = '::add-mask::50%250A\n::add-mask::::error::second\n';
+    expect(await runJob('role=ci', 'job')).toEqual({ status: 0, out: 'started\n', error });
+    expect(await runJob('role=ci,audience=other', 'job')).toMatchObject({ status: 2, out: '' });
+    expect(await runJob('role=ci', 'other')).toMatchObject({ status: 2, error: expect.stringContaining('status 401') });
+  });
+
+  it('writes no masks to a file, or with -no-mask', async () => {
+    const script = `node ${cli} run -env secret/ci -- true 2> log; cat log; node ${cli} run -no-mask -env secret/ci -- true`;
+    const result = await startProgram('sh', ['-c', script], { GITHUB_ACTIONS: 'true' }).ended;
+    expect(result).toEqual({
+      status: 0,
+      out: expect.stringMatching(/^lockstep: the values are not masked.*\n$/),
+      error: '',
+    });
   });
 });
 

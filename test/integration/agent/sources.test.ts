@@ -287,7 +287,7 @@ describe('a session', () => {
   it.each([
     ['nowhere', 'wrong', 'no auth method is enabled at this path'],
     ['approle', 'wrong', 'invalid role or secret ID; to see why, run lockstep auth explain'],
-    ['approle', 'hvs.wrapping', 'lockstep unwrap -field=secret_id'],
+    ['approle', 'hvs.wrapping', 'set secret_id_response_wrapping_path'],
   ])('explains a failed login at %s with the secret ID %s', async (mount, secretId, message) => {
     const session = logIn({ method: 'approle', mount, roleId: () => 'unknown', secretId: () => secretId });
     await expect(session.getToken()).rejects.toThrow(message);

@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { buildLoginFields } from '../login/login-methods.ts';
-import { type AgentConfig, agentKeys, loginKeys, readAgentConfig } from './agent-config.ts';
+import { type AgentConfig, agentKeys, readAgentConfig } from './agent-config.ts';
 import { fileKeys } from './parse-files.ts';
 import { spiffeKeys, workloadKeys } from './parse-workloads.ts';
+import { loginKeys } from './parse-login.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-agent-config-'));
 const file = join(folder, 'agent.yaml');

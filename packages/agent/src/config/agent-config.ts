@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type Address, parseAddress } from '@lockstep/client/addresses';
-import { type LoginMethod, type ReadCredential, readCredentialFile } from '../login/login-methods.ts';
+import type { LoginMethod } from '../login/login-methods.ts';
 import { describeError } from '../workload/item-health.ts';
 import type { WorkloadSpec } from '../workload/options.ts';
+import { parseLogin } from './parse-login.ts';
 import { parseWorkloads } from './parse-workloads.ts';
 import { ConfigError, parseSettings, type Setting } from './setting.ts';
 
@@ -42,19 +43,8 @@ export const agentKeys: readonly string[] = [
   'workloads',
 ];
 
-export const loginKeys = {
-  approle: ['mount', 'role_id', 'role_id_file', 'secret_id_file'],
-  cert: ['mount', 'role', 'cert_file', 'key_file'],
-  jwt: ['mount', 'role', 'jwt_file'],
-  kubernetes: ['mount', 'role', 'jwt_file'],
-  aws: ['mount', 'role', 'region', 'server_id'],
-  token: ['token_file'],
-} as const;
-
 /** The directory below `directory` that has the control socket, and by default the state. */
 export const privateDirectoryName = '.agent';
-
-const serviceAccountTokenFile = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 
 /** @throws {ConfigError} With the line of the first invalid setting. */
 export function readAgentConfig(file: string): AgentConfig {
@@ -131,36 +121,5 @@ function parseHostPort(setting: Setting, pattern?: RegExp): Address {
     return parseAddress(text, 8200);
   } catch {
     return setting.fail(`must be ${rule}`);
-  }
-}
-
-function parseLogin(login: Setting, resolvePath: (setting: Setting) => string): LoginMethod {
-  const method = login.get('method').asChoice(['approle', 'cert', 'jwt', 'kubernetes', 'aws', 'token']);
-  login.allowKeys(['method', ...loginKeys[method]]);
-  const getText = (key: string): string | undefined => login.get(key).optional?.asText();
-  const readFile = (key: string): ReadCredential => readCredentialFile(resolvePath(login.get(key)));
-  const [mount, role] = [login.get('mount').optional?.asApiPath(), getText('role')];
-  switch (method) {
-    case 'approle': {
-      const roleId = getText('role_id');
-      if ((roleId === undefined) === (getText('role_id_file') === undefined))
-        login.fail('needs either role_id or role_id_file');
-      const secretId = login.get('secret_id_file').optional && readFile('secret_id_file');
-      return { method, mount, roleId: roleId === undefined ? readFile('role_id_file') : () => roleId, secretId };
-    }
-    case 'cert':
-      return { method, mount, role, certificate: readFile('cert_file'), key: readFile('key_file') };
-    case 'jwt':
-      return { method, mount, role, jwt: readFile('jwt_file') };
-    case 'kubernetes': {
-      const jwt = login.get('jwt_file').optional ? readFile('jwt_file') : readCredentialFile(serviceAccountTokenFile);
-      return { method, mount, role: login.get('role').asText(), jwt };
-    }
-    case 'aws':
-      return { method, mount, role, region: getText('region'), serverId: getText('server_id') };
-    case 'token':
-      return { method, token: readFile('token_file') };
-    default:
-      return method satisfies never;
   }
 }

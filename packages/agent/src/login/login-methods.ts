@@ -15,6 +15,8 @@ export type LoginMethod =
       readonly method: 'approle';
       readonly roleId: ReadCredential;
       readonly secretId?: ReadCredential | undefined;
+      /** If set, `secretId` returns a wrapping token, which must have been created at this path. */
+      readonly wrappingPath?: string | undefined;
     })
   | (MountedMethod & {
       readonly method: 'jwt' | 'kubernetes';

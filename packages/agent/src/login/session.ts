@@ -9,6 +9,7 @@ import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { buildLoginFields, type LoginMethod } from './login-methods.ts';
+import { addUnwrapping } from './wrapped-secret-id.ts';
 
 export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'onToken'> {
   /** The options that `client` was opened with. A login with a certificate needs a connection of its own. */
@@ -25,7 +26,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
  * @param client - May be shared by many sessions. The caller must close it.
  */
 export function openSession(client: Client, options: SessionOptions): AuthenticatedClient {
-  const { connection, login, onError, onToken } = options;
+  const { connection, onError, onToken } = options;
+  const login = addUnwrapping(client, options.login);
   const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
   let { savedToken } = options;
   const adoptGivenToken = createTokenAdopter(client);
@@ -63,7 +65,7 @@ function explainFailedLogin(outcome: Exclude<Outcome, { readonly kind: 'applied'
   if (outcome.subcode === 'missing-token')
     return 'no auth method is enabled at this path; compare it with lockstep auth list';
   if (typeof data['secret_id'] === 'string' && data['secret_id'].startsWith('hvs.'))
-    return `${message}; if the secret ID is wrapped, replace it with the output of lockstep unwrap -field=secret_id TOKEN`;
+    return `${message}; if the secret ID is wrapped, set secret_id_response_wrapping_path`;
   return `${message}; to see why, run lockstep auth explain as an operator`;
 }
 

@@ -8,3 +8,7 @@ export const variableBytesMax: number = 128 * 1_024 - 1;
 export const exitPollIntervalMs = 25;
 /** Maximum mappings in a file, which may come from an untrusted repository. Each can cause a request. */
 export const mappingsPerFileMax = 1_000;
+/** Interval between checks of whether the token was revoked. With restarts, the poll interval applies instead. */
+export const credentialCheckIntervalMsDefault = 60_000;
+/** Interval between the checks of a token or lease that is past its expiry by the local clock. */
+export const credentialCheckIntervalMsMin = 1_000;

@@ -3,25 +3,32 @@ import { constants } from 'node:os';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
-import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import { openSession } from '../login/session.ts';
+import type { BackgroundError } from '@lockstep/client/rotation/refresh-loop';
+import type { LoginMethod } from '../login/login-methods.ts';
 import { openSource, type Source } from '../sources/source.ts';
 import { CommandProcess, type CommandResult } from './command-process.ts';
 import { buildVariables } from './environment.ts';
 import { ignoreSignalsIn, type Inheritance, restoreOpenFilesLimit } from './inheritance.ts';
 import { cleanupTimeoutMs, warningIntervalMs } from './limits.ts';
 import { type Mapping, MappingError } from './mappings.ts';
+import { RunSession } from './run-session.ts';
 import { isFromTerminal, isStopSignal, listForwardedSignals } from './signals.ts';
 
 export interface RunOptions {
   readonly connection: ClientOptions;
+  /** If set, `connection` must have no token. */
+  readonly login: LoginMethod | undefined;
   readonly mappings: readonly Mapping[];
   /** The program and its arguments. */
   readonly command: readonly string[];
   /** A secret replaces an inherited variable of the same name. */
   readonly inheritance: Inheritance;
   /** If set, the command is restarted when a variable changes. */
-  readonly restart: { readonly pollIntervalMs: number; readonly stopTimeoutMs: number } | undefined;
+  readonly restart: { readonly pollIntervalMs: number } | undefined;
+  /** Time from SIGTERM to SIGKILL. */
+  readonly stopTimeoutMs: number;
+  /** Receives the secrets' values before each start of the command. */
+  readonly onValues: ((values: readonly string[]) => void) | undefined;
   /** Receives warnings and notices, which contain no secrets. */
   readonly log: (message: string) => void;
   /** Returns the time in milliseconds since the Unix epoch. */
@@ -33,7 +40,8 @@ export interface RunOptions {
  * it runs, and revoked before this function returns or throws.
  *
  * @returns How the command ended. A signal that arrives before the command has started is returned as its result.
- * @throws {RequestError} If a secret cannot be read. The message has a line for each such secret.
+ * @throws {RequestError} If the login fails, if the command was stopped because its credentials have ended, or if a
+ * secret cannot be read. The message then has a line for each such secret.
  * @throws {MappingError} If a mapping does not fit its secret.
  */
 export async function runWithSecrets(options: RunOptions): Promise<CommandResult> {
@@ -57,11 +65,13 @@ class Run {
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
   readonly #warnedAtMs = new Map<string, number>();
-  #stopRenewal: (() => void) | undefined;
+  readonly #session: RunSession;
   #process: CommandProcess | undefined;
   #variables: ReadonlyMap<string, string> = new Map();
   /** Set while the command is being stopped for a restart. */
   #restarting: Promise<void> | undefined;
+  /** Set once the command's credentials have ended. */
+  #expiry: { readonly reason: string; readonly stopping: Promise<void> | undefined } | undefined;
   #background: Promise<unknown> = Promise.resolve();
   #stopSignal: NodeJS.Signals | undefined;
   #hasEnded = false;
@@ -75,6 +85,11 @@ class Run {
       request: (operation, path, data, given) =>
         client.request(operation, path, data, { ...given, signal: given?.signal ?? signal }),
     };
+    this.#session = new RunSession(this.#client, {
+      ...options,
+      onError: (error) => (this.#hasEnded && error.action !== 'revoke the token' ? undefined : this.#warn(error)),
+      onEnd: (reason) => this.#stopForExpiry(reason),
+    });
   }
 
   handleSignal(signal: NodeJS.Signals): void {
@@ -89,7 +104,7 @@ class Run {
     }
   }
 
-  /** Reads all secrets. Returns a result if a signal has ended the run. */
+  /** Logs in, and reads all secrets. Returns a result if a signal has ended the run. */
   async openSources(): Promise<CommandResult | undefined> {
     const { mappings, restart, now } = this.#options;
     const shared = {
@@ -97,12 +112,17 @@ class Run {
       signal: this.#startCancelled.signal,
       pollIntervalMs: restart?.pollIntervalMs,
       onChange: restart && (() => this.#restartIfChanged()),
-      onError: (error: BackgroundError) => this.#warn(error),
     };
+    const client = this.#session.open();
     const results = await Promise.allSettled(
       [...new Set(mappings.map(({ path }) => path))].map(async (path) => {
+        const onRefresh = (): void => this.#session.noteSuccess(path);
+        const onError = (error: BackgroundError): void => {
+          this.#warn(error);
+          this.#session.noteFailure(path, error);
+        };
         try {
-          this.#sources.set(path, await openSource(this.#client, { ...shared, path }));
+          this.#sources.set(path, await openSource(await client, { ...shared, path, onRefresh, onError }));
         } catch (error) {
           if (!(error instanceof RequestError)) throw error;
           const origin = mappings.find((mapping) => mapping.path === path)?.origin;
@@ -110,7 +130,10 @@ class Run {
         }
       }),
     );
+    if (results.every(({ status }) => status === 'fulfilled')) await this.#session.watch(this.#sources);
     if (this.#stopSignal !== undefined) return { kind: 'signaled', signal: this.#stopSignal };
+    // A failed login is reported once, and not for each secret.
+    await client;
     const errors: readonly Error[] = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
     const [first] = errors;
     if (first instanceof RequestError)
@@ -121,15 +144,15 @@ class Run {
 
   /** Runs the command until it ends for a reason other than a restart. */
   async supervise(): Promise<CommandResult> {
-    const { inheritance, restart, log } = this.#options;
+    const { inheritance, restart, log, onValues } = this.#options;
     const { environment, descriptors } = inheritance;
     const command = ignoreSignalsIn(this.#options.command, inheritance);
     this.#variables = this.#buildVariables();
     for (const [path, source] of this.#sources)
       if (Object.values(source.revealFields()).every((value) => value === null)) log(`${path} has no fields`);
-    this.#keepTokenAlive();
     restoreOpenFilesLimit(inheritance);
-    for (;;) {
+    while (this.#expiry === undefined) {
+      onValues?.([...this.#variables.values()]);
       this.#process = new CommandProcess(
         command,
         { ...environment, ...Object.fromEntries(this.#variables) },
@@ -138,6 +161,7 @@ class Run {
       // The other end of a pipe must see it close when the command closes it.
       if (restart === undefined) for (const descriptor of descriptors) closeSync(descriptor);
       const result = await this.#process.result;
+      if (this.#expiry !== undefined) break;
       if (this.#restarting === undefined) return result;
       await this.#restarting;
       this.#restarting = undefined;
@@ -147,15 +171,20 @@ class Run {
       const revocations = [...this.#sources.values()].map((source) => source.revokeReplaced());
       this.#background = Promise.all([this.#background, ...revocations]).then(() => undefined);
     }
+    await this.#expiry.stopping;
+    const message = `the command was stopped, because ${this.#expiry.reason}`;
+    throw new RequestError({ kind: 'refused', code: 'failed-precondition', message });
   }
 
   async close(): Promise<void> {
     this.#hasEnded = true;
     this.#warnedAtMs.clear();
     this.#cancelRequestsLater();
-    await Promise.all([...this.#sources.values()].map((source) => source.close({ revoke: true })));
+    // Leases end with their token.
+    const revoke = !this.#session.hasTokenEnded;
+    await Promise.all([...this.#sources.values()].map((source) => source.close({ revoke })));
     await this.#background;
-    this.#stopRenewal?.();
+    await this.#session.close();
     this.#requestsCancelled.abort();
     this.#client.close();
   }
@@ -164,33 +193,19 @@ class Run {
     setTimeout(() => this.#requestsCancelled.abort(), cleanupTimeoutMs).unref();
   }
 
-  /** Renews the token if the run still needs it, because leases end with their token. */
-  #keepTokenAlive(): void {
-    const { connection, restart } = this.#options;
-    const { token } = connection;
-    const hasLease = [...this.#sources.values()].some(({ expiresAtMs }) => expiresAtMs !== undefined);
-    if (token === undefined || (!hasLease && restart === undefined)) return;
-    const onError = (error: BackgroundError): void => (this.#hasEnded ? undefined : this.#warn(error));
-    const session = openSession(this.#client, { connection, login: { method: 'token', token: () => token }, onError });
-    // The session renews the token once it has looked it up, so only the lookup needs retries here.
-    const lookup = new RefreshLoop(
-      { action: 'renew the token', onError, run: () => session.getToken().then(() => Infinity) },
-      0,
-    );
-    this.#stopRenewal = () => {
-      void lookup.stop();
-      session.close();
-    };
+  #stopForExpiry(reason: string): void {
+    if (this.#hasEnded) return;
+    this.#expiry = { reason, stopping: this.#restarting ?? this.#process?.stop(this.#options.stopTimeoutMs) };
   }
 
   #restartIfChanged(): void {
-    const { restart, log } = this.#options;
+    const { restart, stopTimeoutMs, log } = this.#options;
     if (restart === undefined || this.#process === undefined || this.#restarting !== undefined) return;
-    if (this.#hasEnded || this.#stopSignal !== undefined) return;
+    if (this.#hasEnded || (this.#stopSignal ?? this.#expiry) !== undefined) return;
     const changed = this.#updateVariables() ?? [];
     if (changed.length === 0) return;
     log(`restarting the command, because ${changed.join(', ')} changed`);
-    this.#restarting = this.#process.stop(restart.stopTimeoutMs);
+    this.#restarting = this.#process.stop(stopTimeoutMs);
   }
 
   /** Returns the names of the changed variables. If the new fields do not fit, keeps the variables and returns undefined. */

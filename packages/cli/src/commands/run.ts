@@ -1,8 +1,9 @@
-import { existsSync } from 'node:fs';
+import { existsSync, fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { CommandResult } from '@lockstep/agent/run/command-process';
 import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
+import type { RunLogin } from '@lockstep/agent/run/login-option';
 import { type Mapping, MappingError, parseMappings } from '@lockstep/agent/run/mappings';
 import { type RunOptions, runWithSecrets } from '@lockstep/agent/run/run-with-secrets';
 import type { HttpClientOptions } from '@lockstep/client/http-client';
@@ -26,6 +27,8 @@ interface RunFlags extends GlobalOptions {
   readonly pollInterval?: string;
   readonly stopTimeout?: string;
   readonly keepToken?: boolean;
+  readonly login?: string;
+  readonly mask: boolean;
 }
 
 const mappingFileDefault = '.lockstep-env';
@@ -37,7 +40,8 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
   return command('run', 'run a command with secrets in its environment', [
     'lockstep run -env APP=secret/app/db -env DB=database/creds/orders -- npm start',
     'lockstep run -env PGUSER=database/creds/orders#username -env PGPASSWORD=database/creds/orders#password -- psql',
-    'lockstep run -f .lockstep-env -restart -- ./server',
+    'lockstep run -login approle,role_id=web,secret_id_file=secret-id -restart -- ./server',
+    'lockstep run -login github-actions,role=deploy -f .lockstep-env -- ./deploy',
   ])
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the program and its arguments')
@@ -51,35 +55,67 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       `a file with one mapping per line; repeatable (default without --env: ${mappingFileDefault})`,
       collectRepeatedOption,
     )
+    .option('--login <method,key=value,...>', "log in with a method and the keys of the agent's login, or with github-actions or gitlab")
     .option('--restart', 'restart the command when a value changes or a lease cannot be renewed')
     .option('--poll-interval <duration>', 'with --restart: how often to check for changes (default: 10s)')
-    .option('--stop-timeout <duration>', 'with --restart: time from SIGTERM to SIGKILL (default: 10s)')
-    .option('--keep-token', "leave LOCKSTEP_TOKEN, VAULT_TOKEN and BAO_TOKEN in the command's environment")
+    .option('--stop-timeout <duration>', 'time from SIGTERM to SIGKILL, at a restart or when the credentials end (default: 10s)')
+    .option('--keep-token', "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment")
+    .option('--no-mask', 'in GitHub Actions: do not tell the runner to mask the values')
     .action(async (args: readonly string[], _options: object, self: Command) => {
       requireIntactCommand(args, self);
-      const flags: RunFlags = self.optsWithGlobals();
-      if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
-      const settings = resolveClientSettings(flags, terminal);
-      // A closed terminal or pipe must not end this process before it has revoked its leases.
-      process.stderr.on('error', () => undefined);
-      const log = (message: string): void => terminal.printError(`lockstep: ${message}\n`);
-      const inherited = parseInheritance(terminal.environment, log);
-      const environment = flags.keepToken === true ? inherited.environment : removeTokens(inherited.environment);
-      try {
-        const result = await runWithSecrets({
-          command: args,
-          mappings: readMappings(flags),
-          restart: parseRestart(flags),
-          connection: toConnection(settings),
-          inheritance: { ...inherited, environment },
-          log,
-          now: Date.now,
-        });
-        exitWith(finishLike(result, args[0] ?? ''));
-      } catch (error) {
-        throw toCliError(error, settings);
-      }
+      exitWith(finishLike(await runCommand(args, self.optsWithGlobals(), terminal), args[0] ?? ''));
     });
+}
+
+async function runCommand(args: readonly string[], flags: RunFlags, terminal: Terminal): Promise<CommandResult> {
+  if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
+  const { login, variable } = (await parseLogin(flags, terminal)) ?? {};
+  const given = resolveClientSettings(flags, login ? { ...terminal, environment: removeTokens(terminal.environment) } : terminal);
+  const settings: ClientSettings = login ? { ...given, token: undefined, tokenSource: { kind: 'command' } } : given;
+  // A closed terminal or pipe must not end this process before it has revoked its leases.
+  process.stderr.on('error', () => undefined);
+  const log = (message: string): void => terminal.printError(`lockstep: ${message}\n`);
+  const inherited = parseInheritance(terminal.environment, log);
+  const environment = flags.keepToken === true ? inherited.environment : removeTokens(inherited.environment, variable);
+  try {
+    return await runWithSecrets({
+      command: args,
+      mappings: readMappings(flags),
+      restart: parseRestart(flags),
+      stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
+      connection: toConnection(settings),
+      login,
+      inheritance: { ...inherited, environment },
+      onValues: flags.mask && environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, terminal) : undefined,
+      log,
+      now: Date.now,
+    });
+  } catch (error) {
+    throw toCliError(error, settings);
+  }
+}
+
+async function parseLogin({ login }: RunFlags, { environment }: Terminal): Promise<RunLogin | undefined> {
+  if (login === undefined) return undefined;
+  // Only this option needs the YAML library, which is slow to load.
+  const { parseLoginOption } = await import('@lockstep/agent/run/login-option');
+  try {
+    return parseLoginOption(login, environment);
+  } catch (error) {
+    throw error instanceof Error ? createLocalError(error.message) : error;
+  }
+}
+
+/**
+ * Tells GitHub's runner to mask each line of the values. The runner reads workflow commands from both streams, and
+ * stdout often goes to a file or a variable.
+ */
+function mask(values: readonly string[], { printError }: Terminal): void {
+  const stderr = fstatSync(2);
+  if (!stderr.isFIFO() && !stderr.isSocket())
+    return printError("lockstep: the values are not masked, because stderr does not go to GitHub's runner\n");
+  const lines = new Set(values.flatMap((value) => value.split(/[\r\n]/)).filter((line) => line.trim() !== ''));
+  for (const line of lines) printError(`::add-mask::${line.replaceAll('%', '%25')}\n`);
 }
 
 /** Without `--`, the parser would take an argument such as `--namespace` away from the command. */
@@ -97,14 +133,10 @@ function readMappings({ env = [], file = [] }: RunFlags): readonly Mapping[] {
   throw createLocalError('no secrets are mapped', `Add -env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`);
 }
 
-function parseRestart({ restart, pollInterval, stopTimeout }: RunFlags): RunOptions['restart'] {
-  if (restart === true)
-    return {
-      pollIntervalMs: parseMs('--poll-interval', pollInterval ?? '10s'),
-      stopTimeoutMs: parseMs('--stop-timeout', stopTimeout ?? '10s'),
-    };
-  if ((pollInterval ?? stopTimeout) === undefined) return undefined;
-  throw createLocalError('--poll-interval and --stop-timeout need --restart');
+function parseRestart({ restart, pollInterval }: RunFlags): RunOptions['restart'] {
+  if (restart === true) return { pollIntervalMs: parseMs('--poll-interval', pollInterval ?? '10s') };
+  if (pollInterval === undefined) return undefined;
+  throw createLocalError('--poll-interval needs --restart');
 }
 
 function parseMs(option: string, text: string): number {
@@ -131,8 +163,9 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
   };
 }
 
-function removeTokens(environment: Environment): Environment {
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !/^(LOCKSTEP|VAULT|BAO)_TOKEN$/.test(name)));
+function removeTokens(environment: Environment, loginVariable?: string): Environment {
+  const isToken = (name: string): boolean => name === loginVariable || /^(LOCKSTEP|VAULT|BAO)_TOKEN$/.test(name);
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !isToken(name)));
 }
 
 /** Returns the exit code that a shell would report for the command, or ends this process with the command's signal. */
@@ -163,6 +196,6 @@ function toCliError(error: unknown, settings: ClientSettings): unknown {
   if (!(error instanceof RequestError)) return error;
   if (error.subcode === 'not-sent') return createConnectionError(error.message, settings);
   const message = settings.namespace === '' ? error.message : `${error.message}\nNamespace: ${settings.namespace}`;
-  const hint = error.code === 'denied' ? describeTokenSource(settings) : undefined;
+  const hint = error.code === 'denied' && settings.tokenSource.kind !== 'command' ? describeTokenSource(settings) : undefined;
   return new CliError(remoteErrorExitCode, message, hint);
 }

@@ -1,0 +1,48 @@
+import { type LoginMethod, type ReadCredential, readCredentialFile } from '../login/login-methods.ts';
+import type { Setting } from './setting.ts';
+
+export const loginKeys = {
+  approle: ['mount', 'role_id', 'role_id_file', 'secret_id_file', 'secret_id_response_wrapping_path'],
+  cert: ['mount', 'role', 'cert_file', 'key_file'],
+  jwt: ['mount', 'role', 'jwt_file'],
+  kubernetes: ['mount', 'role', 'jwt_file'],
+  aws: ['mount', 'role', 'region', 'server_id'],
+  token: ['token_file'],
+} as const;
+
+const serviceAccountTokenFile = '/var/run/secrets/kubernetes.io/serviceaccount/token';
+
+/** Parses the agent's `login`, which `lockstep run -login` shares. */
+export function parseLogin(login: Setting, resolvePath: (setting: Setting) => string): LoginMethod {
+  const method = login.get('method').asChoice(['approle', 'cert', 'jwt', 'kubernetes', 'aws', 'token']);
+  login.allowKeys(['method', ...loginKeys[method]]);
+  const getText = (key: string): string | undefined => login.get(key).optional?.asText();
+  const readFile = (key: string): ReadCredential => readCredentialFile(resolvePath(login.get(key)));
+  const [mount, role] = [login.get('mount').optional?.asApiPath(), getText('role')];
+  switch (method) {
+    case 'approle': {
+      const roleId = getText('role_id');
+      if ((roleId === undefined) === (getText('role_id_file') === undefined))
+        login.fail('needs either role_id or role_id_file');
+      const wrappingPath = login.get('secret_id_response_wrapping_path').optional?.asApiPath();
+      const secretId =
+        (wrappingPath ?? getText('secret_id_file')) === undefined ? undefined : readFile('secret_id_file');
+      const readRoleId = roleId === undefined ? readFile('role_id_file') : () => roleId;
+      return { method, mount, roleId: readRoleId, secretId, wrappingPath };
+    }
+    case 'cert':
+      return { method, mount, role, certificate: readFile('cert_file'), key: readFile('key_file') };
+    case 'jwt':
+      return { method, mount, role, jwt: readFile('jwt_file') };
+    case 'kubernetes': {
+      const jwt = login.get('jwt_file').optional ? readFile('jwt_file') : readCredentialFile(serviceAccountTokenFile);
+      return { method, mount, role: login.get('role').asText(), jwt };
+    }
+    case 'aws':
+      return { method, mount, role, region: getText('region'), serverId: getText('server_id') };
+    case 'token':
+      return { method, token: readFile('token_file') };
+    default:
+      return method satisfies never;
+  }
+}
