@@ -114,14 +114,16 @@ function openNode(settings: ClientSettings): HttpNodeConnectionPool {
     return openHttpNodeConnectionPool(parseAddress(settings.address, defaultPort), {
       ca: settings.caFile === undefined ? undefined : loadCaPem({ caFile: settings.caFile }),
       skipVerify: settings.skipVerify,
+      selectProxy: settings.selectProxy,
       ...certificate,
       ...(settings.serverName === undefined ? {} : { serverName: settings.serverName }),
     });
   } catch (error) {
+    if (error instanceof CliError) throw error;
     if (error instanceof TypeError) throw createLocalError(error.message, 'Set LOCKSTEP_ADDR or --address.');
     throw createLocalError(
       `cannot read the CA file ${settings.caFile}`,
-      'Set LOCKSTEP_CACERT or --ca-cert to a PEM file.',
+      'Set LOCKSTEP_CACERT or --ca-cert to a PEM file, or to a folder that has one.',
     );
   }
 }

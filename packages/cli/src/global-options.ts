@@ -8,7 +8,10 @@ export function addGlobalOptions(program: Command): Command {
   return program
     .option('--context <name>', 'the saved cluster settings to use (LOCKSTEP_CONTEXT); see lockstep context')
     .option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)")
-    .option('--ca-cert <file>', 'the CA certificate that verifies the node (LOCKSTEP_CACERT, VAULT_CACERT)')
+    .option(
+      '--ca-cert <file>',
+      'the CA file or folder that verifies the node (LOCKSTEP_CACERT, VAULT_CACERT, VAULT_CAPATH)',
+    )
     .option('--client-cert <file>', 'the TLS client certificate (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)')
     .option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)')
     .option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)')

@@ -92,6 +92,12 @@ export function createConnectionError(reason: string, { address }: ClientSetting
   const message = reason.replaceAll(/; if the root CA is installed locally.*/g, '');
   const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
   if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
+  if (/through the proxy/.test(message))
+    return new CliConnectionError(
+      remoteErrorExitCode,
+      message,
+      'Check the proxy in LOCKSTEP_PROXY_ADDR, VAULT_PROXY_ADDR, HTTPS_PROXY or HTTP_PROXY. NO_PROXY lists exceptions to the last two.',
+    );
   const hint = /ECONNREFUSED/.test(message)
     ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another.`
     : 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { parseAddress } from '@lockstep/client/addresses';
 import type { Operation } from '@lockstep/client/client';
 import type { ClientSettings } from './settings.ts';
@@ -47,7 +48,8 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
     'curl',
     ...option('-X', method === 'GET' ? undefined : method),
     ...(skipVerify ? ['--insecure'] : []),
-    ...option('--cacert', caFile),
+    ...option(caFile !== undefined && statSync(caFile).isDirectory() ? '--capath' : '--cacert', caFile),
+    ...option('--proxy', settings.selectProxy(parseAddress(address, defaultPort))?.origin),
     ...option('--cert', certFile),
     ...option('--key', keyFile),
     ...option('--connect-to', urlHost === ownHost ? undefined : `::${ownHost}:${port}`),

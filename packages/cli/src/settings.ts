@@ -1,6 +1,8 @@
+import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { type NamedContext, readContext, readCurrentContextName } from './contexts.ts';
 import { createLocalError } from './failure.ts';
 import { parseNamespacePath } from './namespace-path.ts';
+import { selectNodeProxy } from './proxy-variables.ts';
 import type { Terminal } from './terminal.ts';
 import { readTokenFile } from './token-file.ts';
 import { isSameAddress, restrictTokenToAddress, type TokenSource } from './token-source.ts';
@@ -29,6 +31,7 @@ export interface ClientSettings {
   readonly context: string | undefined;
   readonly token: string | undefined;
   readonly tokenSource: TokenSource;
+  /** A file or a folder. */
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
@@ -36,6 +39,7 @@ export interface ClientSettings {
   readonly namespace: string;
   readonly skipVerify: boolean;
   readonly serverName: string | undefined;
+  readonly selectProxy: SelectProxy;
   readonly timeoutMs: number;
   /** If set, responses are wrapped in a single-use token with this TTL. */
   readonly wrapTtl: string | undefined;
@@ -64,12 +68,13 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
     address: options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault,
     context: context?.name,
     ...resolveToken(context, { ...terminal, environment }),
-    caFile: options.caCert ?? fromEnvironment('CACERT') ?? context?.caCert,
+    caFile: options.caCert ?? fromEnvironment('CACERT') ?? fromEnvironment('CAPATH') ?? context?.caCert,
     certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT') ?? context?.clientCert,
     keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY') ?? context?.clientKey,
     namespace: parseNamespacePath(findNamespaceSetting(options, terminal)),
     skipVerify: options.tlsSkipVerify ?? parseBoolean('SKIP_VERIFY', fromEnvironment('SKIP_VERIFY')),
     serverName: fromEnvironment('TLS_SERVER_NAME') ?? context?.tlsServerName,
+    selectProxy: selectNodeProxy(environment, terminal.environment),
     timeoutMs: parseTimeoutMs(environmentValue(terminal.environment, 'CLIENT_TIMEOUT')),
     wrapTtl: options.wrapTtl ?? environmentValue(terminal.environment, 'WRAP_TTL'),
     preview: options.outputPolicy === true ? 'policy' : options.outputCurlString === true ? 'curl' : undefined,

@@ -1,5 +1,6 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { join } from 'node:path';
 import type { ClientOptions } from './client.ts';
 
 export interface Address {
@@ -27,7 +28,21 @@ export function parseAddress(text: string, defaultPort: number): Address {
 
 /** Returns the CA certificate from `caPem`, or reads it from `caFile`. */
 export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
-  return options.caPem ?? (options.caFile === undefined ? undefined : readFileSync(options.caFile, 'utf8'));
+  return options.caPem ?? (options.caFile === undefined ? undefined : readCaPath(options.caFile));
+}
+
+/** Reads a file, or the certificates of all files below a folder, as for Vault's `VAULT_CAPATH`. */
+function readCaPath(path: string): string {
+  if (!statSync(path).isDirectory()) return readFileSync(path, 'utf8');
+  const certificates = readdirSync(path, { recursive: true, encoding: 'utf8' })
+    .map((name) => join(path, name))
+    .filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile())
+    .flatMap(
+      (file) => readFileSync(file, 'utf8').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
+    );
+  // With an empty text, Node.js would trust its built-in CAs.
+  if (certificates.length === 0) throw new Error(`${path} has no PEM certificate`);
+  return [...new Set(certificates)].join('\n');
 }
 
 /** Reads the CA certificates again. Returns undefined if the file is missing, is being written, or can be read only once. */

@@ -208,7 +208,7 @@ export interface ClientOptions {
   readonly epochs?: EpochTracker;
   /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
   readonly caPem?: string;
-  /** The HTTP client reads this file again whenever it connects. */
+  /** A PEM file, or a folder of them. The HTTP client reads it again whenever it connects. */
   readonly caFile?: string;
   /** PEM client certificate, followed by any intermediates, for certificate login. Requires `keyPem`. */
   readonly certPem?: string;

@@ -27,8 +27,10 @@ import {
   type HttpRequest,
   openHttpNodeConnectionPool,
   setTrustedCa,
+  type TlsSettings,
 } from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
+import type { SelectProxy } from './proxy-tunnel.ts';
 
 const defaultPort = 8200;
 
@@ -37,6 +39,8 @@ export interface HttpClientOptions extends ClientOptions {
   readonly serverName?: string | undefined;
   /** Accepts any certificate. Anyone on the network path can then read the token. */
   readonly skipVerify?: boolean | undefined;
+  /** By default, the client connects directly. It reads no proxy variables. */
+  readonly selectProxy?: SelectProxy | undefined;
 }
 
 /**
@@ -50,8 +54,7 @@ export interface HttpClientOptions extends ClientOptions {
  */
 export function openHttpClient(options: HttpClientOptions): Client {
   const attempts = new RequestRetrier(options);
-  const { serverName, skipVerify = false } = options;
-  const tls = { ...loadTlsMaterial(options), skipVerify, ...(serverName === undefined ? {} : { serverName }) };
+  const tls = loadTlsSettings(options);
   const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
   const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
   const send = async <Data>(
@@ -88,6 +91,12 @@ export function openHttpClient(options: HttpClientOptions): Client {
       for (const { agent } of nodes) agent.destroy();
     },
   };
+}
+
+/** Returns the settings for a connection to any of a client's nodes. */
+export function loadTlsSettings(options: HttpClientOptions): TlsSettings {
+  const { serverName, skipVerify = false, selectProxy } = options;
+  return { ...loadTlsMaterial(options), skipVerify, selectProxy, ...(serverName === undefined ? {} : { serverName }) };
 }
 
 interface RequestParams {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
+import { type SelectProxy, useProxy } from './proxy-tunnel.ts';
 
 export interface HttpNodeConnectionPool {
   readonly address: Address;
@@ -18,20 +19,27 @@ export interface TlsSettings {
   /** PEM client certificate for mutual TLS. Requires `key`. */
   readonly cert?: string;
   readonly key?: string;
+  readonly selectProxy?: SelectProxy | undefined;
 }
 
 /** Creates a keep-alive connection pool for one node. */
 export function openHttpNodeConnectionPool(address: Address, tls: TlsSettings): HttpNodeConnectionPool {
+  const agent = createAgent(address, tls);
+  const proxy = tls.selectProxy?.(address);
+  if (proxy !== undefined) useProxy(agent, address, proxy);
+  return { address, agent };
+}
+
+function createAgent(address: Address, tls: TlsSettings): PlainAgent {
   const common = { keepAlive: true, maxSockets: socketsPerNodeMax, noDelay: true };
-  if (address.isPlain) return { address, agent: new PlainAgent(common) };
-  const agent = new TlsAgent({
+  if (address.isPlain) return new PlainAgent(common);
+  return new TlsAgent({
     ...common,
     ...(tls.ca === undefined ? {} : { ca: tls.ca, allowPartialTrustChain: true }),
     ...(tls.cert === undefined || tls.key === undefined ? {} : { cert: tls.cert, key: tls.key }),
     ...(tls.serverName === undefined ? {} : buildServerNameOptions(tls.serverName)),
     rejectUnauthorized: tls.skipVerify !== true,
   });
-  return { address, agent };
 }
 
 /** Makes new connections of the pool trust `ca`. They resume no TLS session that was verified with another. */
@@ -78,26 +86,28 @@ export function sendHttpRequest(
     const target = { host: address.host, port: address.port, method, path, headers, agent, signal: request.signal };
     const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
-    const timer = setTimeout(
-      () => outgoing.destroy(new Error(`no response within ${Math.round(request.timeoutMs)} ms`)),
-      request.timeoutMs,
-    );
+    const timer = setTimeout(() => {
+      const error = new Error(`no response within ${Math.round(request.timeoutMs)} ms`);
+      outgoing.destroy(error);
+      // A request that waits for a socket, as for a proxy's tunnel, reports its error only when it gets one.
+      if (outgoing.socket === null) fail(error);
+    }, request.timeoutMs);
     const end = (result: HttpRequestResult): void => {
       clearTimeout(timer);
       resolve(result);
     };
+    const fail = (error: Error): void =>
+      end(
+        isConnected
+          ? { kind: 'lost', message: `no response from ${address.text}: ${error.message}` }
+          : { kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` },
+      );
     outgoing.once('socket', (socket) => {
       if (!socket.connecting) isConnected = true;
       else socket.once(address.isPlain ? 'connect' : 'secureConnect', () => (isConnected = true));
     });
     outgoing.once('response', (response) => readResponseBody(response, end));
-    outgoing.once('error', (error) =>
-      end(
-        isConnected
-          ? { kind: 'lost', message: `no response from ${address.text}: ${error.message}` }
-          : { kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` },
-      ),
-    );
+    outgoing.once('error', fail);
     outgoing.end(body);
   });
 }

@@ -29,3 +29,5 @@ export const eventStreamIdleMsMax = 90_000;
 export const connectBackoffMsInitial = 1_000;
 /** Clusters whose epochs are remembered, and sent with each request. A client meets several only if its cluster is rebuilt. */
 export const trackedClustersMax = 8;
+/** Time limit for a proxy's tunnel and the TLS handshake in it. It equals Go's limit for a handshake. */
+export const tunnelTimeoutMs = 10_000;

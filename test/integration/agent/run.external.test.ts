@@ -400,7 +400,7 @@ describe('lockstep run -login', () => {
 describe('lockstep run in CI', () => {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   function signJwt(aud: string | null): string {
-    const parts = [{ alg: 'RS256' }, { sub: 'job', aud, exp: Math.floor(Date.now() / 1_000) + 300 }];
+    const parts = [{ alg: 'RS256' }, { sub: 'job', aud, exp: Math.floor(Date.now() / 1_000) + 120 }];
     const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
     return `${body}.${sign('sha256', Buffer.from(body), privateKey).toString('base64url')}`;
   }

@@ -2,10 +2,10 @@
 // needs the value. Polling covers every event that is missed.
 import { randomInt } from 'node:crypto';
 import { AddressSelector, listAddresses, shuffleAddresses } from '@lockstep/client/address-selector';
-import { loadTlsMaterial, parseAddress } from '@lockstep/client/addresses';
+import { parseAddress } from '@lockstep/client/addresses';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { ClientOptions } from '@lockstep/client/client';
-import { buildRequestTarget } from '@lockstep/client/http-client';
+import { buildRequestTarget, loadTlsSettings } from '@lockstep/client/http-client';
 import { type SubscriptionResult, subscribeToEvents } from '@lockstep/client/http-events';
 import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
@@ -115,7 +115,7 @@ class ChangeFeed {
     const { namespace = '', epochs } = this.#connection;
     const index = this.#selector.takeProbe() ?? this.#selector.current;
     const address = parseAddress(listAddresses(this.#connection)[index] ?? '', 8200);
-    const node = openHttpNodeConnectionPool(address, loadTlsMaterial(this.#connection));
+    const node = openHttpNodeConnectionPool(address, loadTlsSettings(this.#connection));
     const request = {
       target: buildRequestTarget('sys/events/subscribe/*', { json: true, after: this.#position || undefined }),
       headers: { 'X-Vault-Token': token, ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }) },

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { Secret } from '@lockstep/contract/secret';
 import { loginKeys, parseLogin } from '../config/parse-login.ts';
 import { ConfigError, parseSettings, type Setting } from '../config/setting.ts';
@@ -15,9 +16,10 @@ export interface RunLogin {
 /**
  * Parses `METHOD,KEY=VALUE,…`, which has the methods and keys of the agent's `login`, or names a CI system.
  *
+ * @param selectProxy - For requests to the CI system.
  * @throws {ConfigError} If the option is invalid, or the CI job has no identity.
  */
-export function parseLoginOption(text: string, environment: Environment): RunLogin {
+export function parseLoginOption(text: string, environment: Environment, selectProxy: SelectProxy): RunLogin {
   const [method = '', ...pairs] = text.split(',');
   const entries = [['method', method], ...pairs.map((pair) => pair.split(/=(.*)/s, 2))];
   // An item without a key is not quoted, because it may be a credential.
@@ -26,7 +28,7 @@ export function parseLoginOption(text: string, environment: Environment): RunLog
   try {
     const login = parseSettings(JSON.stringify({ login: Object.fromEntries(entries) }), '').get('login');
     login.get('method').asChoice([...Object.keys(loginKeys), 'github-actions', 'gitlab']);
-    if (method === 'github-actions') return parseGitHubLogin(login, environment);
+    if (method === 'github-actions') return parseGitHubLogin(login, environment, selectProxy);
     if (method === 'gitlab') return parseGitLabLogin(login, environment);
     return { login: parseLogin(login, (path) => resolve(path.asText())) };
   } catch (error) {
@@ -34,13 +36,13 @@ export function parseLoginOption(text: string, environment: Environment): RunLog
   }
 }
 
-function parseGitHubLogin(login: Setting, environment: Environment): RunLogin {
+function parseGitHubLogin(login: Setting, environment: Environment, selectProxy: SelectProxy): RunLogin {
   const common = parseJwtKeys(login, 'audience');
   const audience = login.get('audience').optional?.asText() ?? 'lockstep';
   const { ACTIONS_ID_TOKEN_REQUEST_URL: url = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: token } = environment;
   if (!token || !URL.canParse(url))
     return login.fail('this job cannot request an ID token; give it the permission "id-token: write"');
-  const service = { url: new URL(url), token: Secret.fromText(token) };
+  const service = { url: new URL(url), token: Secret.fromText(token), selectProxy };
   return { login: { ...common, jwt: () => requestGitHubIdToken(service, audience) } };
 }
 

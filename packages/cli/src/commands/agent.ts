@@ -111,7 +111,7 @@ export function buildEnvironment(
       'the agent does not support -client-cert, -client-key or -wrap-ttl',
       'To log in with a certificate, set login in its configuration.',
     );
-  const { address, caFile, namespace, skipVerify, serverName } = resolveClientSettings(
+  const { address, caFile, namespace, skipVerify, serverName, selectProxy } = resolveClientSettings(
     { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
@@ -122,6 +122,7 @@ export function buildEnvironment(
       namespace: namespace.slice(0, -1),
       skipVerify,
       serverName,
+      selectProxy,
       ...(caFile === undefined ? {} : { caFile }),
     },
     // systemd sets this variable for `StateDirectory=`, which survives a reboot.

@@ -32,6 +32,7 @@ import type { Terminal } from '../terminal.ts';
 import { buildImportStatusCommand } from './import-status.ts';
 import { createClientFromSettings } from '../import/create-client.ts';
 import { readFileOrStdin } from '../text-input.ts';
+import { selectNodeProxy } from '../proxy-variables.ts';
 
 interface ImportOptions extends GlobalOptions {
   readonly from?: string;
@@ -202,9 +203,9 @@ interface Connection extends Pick<MigrationContext, 'from' | 'to'> {
 }
 
 async function connect(options: ImportOptions, terminal: Terminal): Promise<Connection> {
-  const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, VAULT_NAMESPACE, BAO_NAMESPACE, ...environment } =
-    terminal.environment;
   // In this command, these variables describe the Vault server to import from, not the Lockstep cluster.
+  const { VAULT_ADDR, VAULT_TOKEN, VAULT_NAMESPACE, BAO_NAMESPACE, ...others } = terminal.environment;
+  const { VAULT_CACERT, VAULT_CAPATH, VAULT_PROXY_ADDR, VAULT_HTTP_PROXY, ...environment } = others;
   const sourceNamespace = parseNamespacePath(options.fromNamespace ?? (BAO_NAMESPACE || VAULT_NAMESPACE));
   // A tenant's policies and logins must not reach the root namespace by default: there they would govern the cluster.
   const namespace = findNamespaceSetting(options, { ...terminal, environment }) ?? sourceNamespace;
@@ -220,8 +221,9 @@ async function connect(options: ImportOptions, terminal: Terminal): Promise<Conn
     options.fromTokenFile === undefined
       ? VAULT_TOKEN
       : (await readFileOrStdin(options.fromTokenFile, terminal.readStdin)).trim();
-  const caFile = options.fromCaCert ?? VAULT_CACERT;
-  const source = { address, token, caFile, serverName: undefined, namespace: sourceNamespace };
+  const caFile = options.fromCaCert ?? (VAULT_CACERT || VAULT_CAPATH || undefined);
+  const selectProxy = selectNodeProxy({ VAULT_PROXY_ADDR, VAULT_HTTP_PROXY }, environment);
+  const source = { address, token, caFile, selectProxy, serverName: undefined, namespace: sourceNamespace };
   const from = createClientFromSettings({ ...settings, ...source }, 'VAULT_TOKEN');
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', localOnlyHeaders);
   if (from.address === to.address)

@@ -14,6 +14,7 @@ import { createApiClient, readClientCertificate } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
+import { selectStandardProxy } from '../proxy-variables.ts';
 import { createConnectionError } from '../request-failure.ts';
 import { describeTokenSource } from '../token-source.ts';
 import { type ClientSettings, type GlobalOptions, resolveClientSettings } from '../settings.ts';
@@ -55,11 +56,20 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       `a file with one mapping per line; repeatable (default without --env: ${mappingFileDefault})`,
       collectRepeatedOption,
     )
-    .option('--login <method,key=value,...>', "log in with a method and the keys of the agent's login, or with github-actions or gitlab")
+    .option(
+      '--login <method,key=value,...>',
+      "log in with a method and the keys of the agent's login, or with github-actions or gitlab",
+    )
     .option('--restart', 'restart the command when a value changes or a lease cannot be renewed')
     .option('--poll-interval <duration>', 'with --restart: how often to check for changes (default: 10s)')
-    .option('--stop-timeout <duration>', 'time from SIGTERM to SIGKILL, at a restart or when the credentials end (default: 10s)')
-    .option('--keep-token', "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment")
+    .option(
+      '--stop-timeout <duration>',
+      'time from SIGTERM to SIGKILL, at a restart or when the credentials end (default: 10s)',
+    )
+    .option(
+      '--keep-token',
+      "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment",
+    )
     .option('--no-mask', 'in GitHub Actions: do not tell the runner to mask the values')
     .action(async (args: readonly string[], _options: object, self: Command) => {
       requireIntactCommand(args, self);
@@ -70,7 +80,10 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
 async function runCommand(args: readonly string[], flags: RunFlags, terminal: Terminal): Promise<CommandResult> {
   if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
   const { login, variable } = (await parseLogin(flags, terminal)) ?? {};
-  const given = resolveClientSettings(flags, login ? { ...terminal, environment: removeTokens(terminal.environment) } : terminal);
+  const given = resolveClientSettings(
+    flags,
+    login ? { ...terminal, environment: removeTokens(terminal.environment) } : terminal,
+  );
   const settings: ClientSettings = login ? { ...given, token: undefined, tokenSource: { kind: 'command' } } : given;
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
@@ -100,7 +113,7 @@ async function parseLogin({ login }: RunFlags, { environment }: Terminal): Promi
   // Only this option needs the YAML library, which is slow to load.
   const { parseLoginOption } = await import('@lockstep/agent/run/login-option');
   try {
-    return parseLoginOption(login, environment);
+    return parseLoginOption(login, environment, selectStandardProxy(environment));
   } catch (error) {
     throw error instanceof Error ? createLocalError(error.message) : error;
   }
@@ -148,7 +161,7 @@ function parseMs(option: string, text: string): number {
 function toConnection(settings: ClientSettings): HttpClientOptions {
   // This reports a bad address or TLS file in the same words as other commands.
   createApiClient(settings);
-  const { address, token, caFile, namespace, skipVerify, serverName, timeoutMs } = settings;
+  const { address, token, caFile, namespace, skipVerify, serverName, selectProxy, timeoutMs } = settings;
   const { cert, key } = readClientCertificate(settings);
   return {
     addresses: [address],
@@ -157,6 +170,7 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
     attemptsMax,
     skipVerify,
     serverName,
+    selectProxy,
     ...(token === undefined ? {} : { token }),
     ...(caFile === undefined ? {} : { caFile }),
     ...(cert === undefined || key === undefined ? {} : { certPem: cert, keyPem: key }),
@@ -196,6 +210,7 @@ function toCliError(error: unknown, settings: ClientSettings): unknown {
   if (!(error instanceof RequestError)) return error;
   if (error.subcode === 'not-sent') return createConnectionError(error.message, settings);
   const message = settings.namespace === '' ? error.message : `${error.message}\nNamespace: ${settings.namespace}`;
-  const hint = error.code === 'denied' && settings.tokenSource.kind !== 'command' ? describeTokenSource(settings) : undefined;
+  const hint =
+    error.code === 'denied' && settings.tokenSource.kind !== 'command' ? describeTokenSource(settings) : undefined;
   return new CliError(remoteErrorExitCode, message, hint);
 }

@@ -12,11 +12,11 @@ export function createClientFromSettings(
   tokenName: string,
   headers: { readonly [name: string]: string } = {},
 ): MigrationClient {
-  const { address, token, caFile, skipVerify, serverName } = settings;
+  const { address, token, caFile, skipVerify, serverName, selectProxy } = settings;
   if (token === undefined) throw createLocalError(`no token for ${address}`, `Set ${tokenName}.`);
   try {
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
-    const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
+    const tls = { ca, skipVerify, selectProxy, ...(serverName === undefined ? {} : { serverName }) };
     return createMigrationClient({
       node: openHttpNodeConnectionPool(parseAddress(address, defaultPort), tls),
       token,
