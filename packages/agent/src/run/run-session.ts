@@ -1,5 +1,5 @@
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
-import type { Client, ClientOptions, Outcome } from '@lockstep/client/client';
+import type { Client, ClientOptions } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
@@ -124,11 +124,12 @@ export class RunSession {
   /** Returns the delay before the next check. */
   async #check(sources: ReadonlyMap<string, Source>): Promise<number> {
     const { restart, now, onEnd } = this.#options;
+    // This throws during an outage.
+    const tokenProblem = await this.#checkToken(sources);
     const doubtful = [...sources].filter(([path]) => this.#refusedPaths.has(path));
-    let reason = await this.#checkToken(sources);
-    for (const [path, source] of doubtful)
-      if (reason === undefined && (await this.#hasLeaseEnded(source)) && this.#refusedPaths.has(path))
-        reason = `the lease from ${path} has expired or was revoked`;
+    // A source corrects the expiry when it finds that the lease was revoked.
+    const [path] = doubtful.find(([, { expiresAtMs = Infinity }]) => expiresAtMs <= now()) ?? [];
+    const reason = tokenProblem ?? (path && `the lease from ${path} has expired or was revoked`);
     if (reason !== undefined) {
       void this.#checks?.stop();
       onEnd(reason);
@@ -142,7 +143,9 @@ export class RunSession {
 
   /** Returns why the command cannot continue, if the token has ended. */
   async #checkToken(sources: ReadonlyMap<string, Source>): Promise<string | undefined> {
-    const outcome = await this.#send('read', 'auth/token/lookup-self');
+    const token = this.#token?.revealText() ?? '';
+    const outcome = await this.#client.request('read', 'auth/token/lookup-self', {}, { token });
+    if (outcome.kind === 'unknown') throw new RequestError(outcome);
     if (outcome.kind === 'applied' || outcome.subcode === 'policy') {
       if (this.#tokenState === 'unverified') this.#tokenState = 'valid';
       // The renewals begin with the first use of the session.
@@ -158,24 +161,6 @@ export class RunSession {
     if (retried !== undefined && !hasLease(sources)) throw new RequestError(retried);
     this.#tokenState = 'ended';
     return `the token has expired or was revoked${retried === undefined ? '' : `; ${retried.message}`}`;
-  }
-
-  async #hasLeaseEnded({ leaseId, expiresAtMs = Infinity }: Source): Promise<boolean> {
-    if (leaseId === undefined) return false;
-    const outcome = await this.#send('write', 'sys/leases/lookup', { lease_id: leaseId });
-    const hasExpired = expiresAtMs <= this.#options.now();
-    if (outcome.kind === 'applied') return hasExpired && outcome.data['ttl'] === 0;
-    if (outcome.code === 'invalid-input' || outcome.code === 'not-found') return true;
-    if (outcome.code !== 'denied') throw new RequestError(outcome);
-    return hasExpired;
-  }
-
-  async #send(
-    ...[operation, path, data]: Parameters<Client['request']>
-  ): Promise<Exclude<Outcome, { readonly kind: 'unknown' }>> {
-    const outcome = await this.#client.request(operation, path, data, { token: this.#token?.revealText() ?? '' });
-    if (outcome.kind === 'unknown') throw new RequestError(outcome);
-    return outcome;
   }
 }
 
