@@ -34,6 +34,7 @@ test('every command of docs/engines/database.md does what the page says', async 
   if (postgresql === undefined || mariadb === undefined || redis === undefined)
     return context.skip('MariaDB and Redis are not installed');
   for (const name of ['reports', 'billing_a', 'billing_b']) await postgresql.createAccount(name);
+  await postgresql.createAccount('shop_owner');
   const { certificate, key } = await createTestCa();
   writeFileSync(join(folder, 'clients-ca.pem'), certificate);
   writeFileSync(join(folder, 'clients-ca.key'), key);

@@ -109,6 +109,13 @@ export interface Database {
     account: { readonly username: string; readonly password: Secret },
     signal: AbortSignal,
   ) => Promise<boolean>;
+  /**
+   * Checks that an account would not own the tables that it creates, which would block its revocation. Only built-in
+   * types have this method, and only `lockstep database try` calls it.
+   *
+   * @returns A warning, if the account could own objects but is not evidently meant to create any.
+   */
+  readonly checkOwnership?: (username: string, signal: AbortSignal) => Promise<string | undefined>;
   /** Closes the connections. Calls in flight may finish. */
   readonly close: () => Promise<void>;
 }

@@ -266,7 +266,7 @@ test("testing a role reports each step's statements and leaves no account", asyn
   const result = await engine.request('write', 'try/pg/app');
   expect(result.data).toMatchObject({
     success: true,
-    steps: [{ step: 'create', error: '' }, {}, {}, {}, { step: 'verify revocation' }],
+    steps: [{ step: 'create', error: '' }, {}, { step: 'check ownership' }, {}, {}, { step: 'verify revocation' }],
   });
   const output = JSON.stringify(result.data);
   expect(output).toContain('CREATE ROLE');

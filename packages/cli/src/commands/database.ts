@@ -19,8 +19,9 @@ export function buildDatabaseCommand(connect: SessionFactory, exitWith: (code: n
       .action(async (connection: string, role: string, options: { readonly mount: string }, self: Command) => {
         const { api, format, terminal } = connect(self);
         const mount = options.mount.replace(/\/$/, '');
-        const { data = {} } = await api.call('write', `${mount}/try/${connection}/${role}`, {});
+        const { data = {}, warnings } = await api.call('write', `${mount}/try/${connection}/${role}`, {});
         terminal.print(format === 'json' ? formatJson(data) : formatReport(data));
+        for (const warning of warnings) terminal.printError(`WARNING! ${warning}\n`);
         if (data['success'] !== true) exitWith(exitCheckFailed);
       }),
   );

@@ -59,7 +59,7 @@ function guardDatabase(name: string, database: Database, secrets: readonly unkno
     withDatabaseDriverErrors(`the database (${name})`, work).catch((error: unknown) => {
       throw redactError(error, [...secrets, password?.revealText()]);
     });
-  const { listUsers } = database;
+  const { listUsers, checkOwnership } = database;
   return {
     verify: (signal) => run(() => database.verify(signal)),
     createUser: (user, signal) => run(() => database.createUser(user, signal), getPassword(user)),
@@ -67,6 +67,7 @@ function guardDatabase(name: string, database: Database, secrets: readonly unkno
     extendUser: (user, signal) => run(() => database.extendUser(user, signal)),
     dropUser: (user, signal) => run(() => database.dropUser(user, signal)),
     ...(listUsers === undefined ? {} : { listUsers: (signal) => run(() => listUsers.call(database, signal)) }),
+    ...(checkOwnership && { checkOwnership: (user, signal) => run(() => checkOwnership.call(database, user, signal)) }),
     canLogIn: (account, signal) => run(() => database.canLogIn(account, signal), account.password),
     close: () => run(() => database.close()),
   };

@@ -18,6 +18,8 @@ interface RoleTest {
   readonly hosts: readonly string[];
   readonly drawn: GeneratedCredential;
   readonly expiresMs: number;
+  /** Collects the steps' warnings. */
+  readonly warnings: string[];
 }
 
 /**
@@ -51,16 +53,17 @@ export async function testDatabaseRole(
       try {
         const expiresMs = during.now + roleTestTtlSeconds * 1_000 + accountExpiryGracePeriodMs;
         const account = { username };
+        const warnings: string[] = [];
         const steps = await runSteps(during, {
           database,
           statements,
-          trial: { role, account, hosts: leasedUserCodec.decode(payload).hosts, drawn: generated, expiresMs },
+          trial: { role, account, hosts: leasedUserCodec.decode(payload).hosts, drawn: generated, expiresMs, warnings },
         });
         const given = account.username;
         return {
           facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
           ignoresConflicts: 'the database has already changed',
-          reply: { data: { username: given, success: steps.every((step) => step['error'] === ''), steps } },
+          reply: { data: { username: given, success: steps.every((step) => step['error'] === ''), steps }, warnings },
         };
       } finally {
         await database.close();
@@ -75,7 +78,7 @@ async function runSteps(
 ): Promise<readonly JsonObject[]> {
   const { database, statements } = options;
   const steps: JsonObject[] = [];
-  for (const [name, run] of buildSteps(options.trial)) {
+  for (const [name, run] of buildSteps(options.trial, database)) {
     statements.length = 0;
     const error = await run(database, call.signal).then(
       () => '',
@@ -93,7 +96,8 @@ async function runSteps(
 
 type Step = readonly [name: string, run: (database: Database, signal: AbortSignal) => Promise<void>];
 
-function buildSteps({ role, account, hosts, drawn: generated, expiresMs }: RoleTest): readonly Step[] {
+function buildSteps(trial: RoleTest, { checkOwnership }: Database): readonly Step[] {
+  const { role, account, hosts, drawn: generated, expiresMs } = trial;
   const { credential } = generated;
   // Only password logins can be tested, so skip these steps for keys and certificates.
   const loginSteps = (name: string, shouldSucceed: boolean): readonly Step[] =>
@@ -121,6 +125,7 @@ function buildSteps({ role, account, hosts, drawn: generated, expiresMs }: RoleT
       },
     ],
     ...loginSteps('log in', true),
+    ...(checkOwnership === undefined ? [] : [buildOwnershipStep(trial, checkOwnership)]),
     [
       'renew',
       (database, signal) => database.extendUser({ ...account, expiresMs, statements: renewStatements }, signal),
@@ -130,5 +135,15 @@ function buildSteps({ role, account, hosts, drawn: generated, expiresMs }: RoleT
       (database, signal) => database.dropUser({ ...account, hosts, statements: revocationStatements }, signal),
     ],
     ...loginSteps('verify revocation', false),
+  ];
+}
+
+function buildOwnershipStep({ account, warnings }: RoleTest, check: NonNullable<Database['checkOwnership']>): Step {
+  return [
+    'check ownership',
+    async (_, signal) => {
+      const warning = await check(account.username, signal);
+      if (warning !== undefined) warnings.push(warning);
+    },
   ];
 }

@@ -8,7 +8,7 @@ import {
 } from '../limits.ts';
 import { quoteIdentifier } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
-import { queryCatalog } from './query-catalog.ts';
+import { ignoreIfForbidden, queryCatalog } from './query-catalog.ts';
 
 /**
  * Disables a role's login and terminates its sessions. Each step commits separately, so a later failure cannot restore
@@ -53,16 +53,6 @@ async function terminateSessions(session: SqlSession, username: string): Promise
     await setTimeout(sessionTerminationCheckIntervalMs);
   }
   throw new LockstepError('unavailable', `the sessions of "${username}" were terminated but have not exited yet`);
-}
-
-/** Returns no rows for SQLSTATE classes 42 (syntax or access rule), 0A (not supported) and 0L (invalid grant). */
-async function ignoreIfForbidden(query: ReturnType<SqlSession['query']>): ReturnType<SqlSession['query']> {
-  try {
-    return await query;
-  } catch (error) {
-    if (error instanceof DatabaseError && /^(42|0A|0L)/.test(error.code ?? '')) return [];
-    throw error;
-  }
 }
 
 const lockTimeoutSql = `SET LOCAL lock_timeout = ${disableAccountLockTimeoutMs}`;

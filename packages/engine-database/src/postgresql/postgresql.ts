@@ -16,6 +16,7 @@ import { checkTlsCertificates, checkTlsClientChain, checkTlsPrivateKey } from '@
 import { readBooleanSetting, parsePoolLimits, readStringSetting } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementPlaceholderValues } from '../statements/bind-statement.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
+import { checkOwnership } from './check-ownership.ts';
 import { disableRole } from './disable-role.ts';
 import { dropRole, anyRoleNameContainsUsername } from './drop-role.ts';
 import { queryCatalog } from './query-catalog.ts';
@@ -121,6 +122,10 @@ class PostgresqlDatabase implements Database {
       { username: account.username, password: account.password.revealText() },
       signal,
     );
+  }
+
+  async checkOwnership(username: string, signal: AbortSignal): Promise<string | undefined> {
+    return await this.#sessions.use(signal, (client) => checkOwnership(client, username));
   }
 
   async close(): Promise<void> {

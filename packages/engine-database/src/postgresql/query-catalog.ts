@@ -1,3 +1,4 @@
+import { DatabaseError } from 'pg';
 import { quoteLiteral } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 
@@ -11,4 +12,14 @@ import type { SqlSession } from '../statements/sql-session.ts';
 export function queryCatalog(session: SqlSession, sql: string, username = ''): ReturnType<SqlSession['query']> {
   const bound = sql.replaceAll('$1', () => quoteLiteral(username, 'postgresql'));
   return session.query(`SET LOCAL search_path = pg_catalog, pg_temp; ${bound}`);
+}
+
+/** Returns no rows for SQLSTATE classes 42 (syntax or access rule), 0A (not supported) and 0L (invalid grant). */
+export async function ignoreIfForbidden(query: ReturnType<SqlSession['query']>): ReturnType<SqlSession['query']> {
+  try {
+    return await query;
+  } catch (error) {
+    if (error instanceof DatabaseError && /^(42|0A|0L)/.test(error.code ?? '')) return [];
+    throw error;
+  }
 }
