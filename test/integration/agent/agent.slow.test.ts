@@ -199,6 +199,27 @@ describe('the agent', () => {
   );
 
   itOnMachine(
+    'is first ready when the reload command has ended, or has run for ten seconds',
+    'first',
+    async (machine) => {
+      const files = { password: { from: 'secret/shared/app', field: 'password' } };
+      const script =
+        'cd "$0"; touch "$LOCKSTEP_WORKLOAD.runs"; until [ -e "$LOCKSTEP_WORKLOAD.ends" ]; do sleep 0.05; done';
+      const workload = { files, reload: ['sh', '-c', script, machine.getPath('')] };
+      const listReady = (): unknown =>
+        machine.agent?.status().workloads.flatMap((one) => (one.isReady ? one.name : []));
+      await machine.start({ orders: workload, billing: workload });
+      await machine.waitFor(() => machine.has('orders.runs') && machine.has('billing.runs'));
+      expect(listReady()).toEqual([]);
+      writeFileSync(machine.getPath('orders.ends'), '');
+      await machine.waitUntilReady('orders');
+      expect(listReady()).toEqual(['orders']);
+      machine.clockOffsetMs = 10_000;
+      expect(listReady()).toContain('billing');
+    },
+  );
+
+  itOnMachine(
     'keeps a replaced account until the reload command has succeeded and the delay has passed',
     'switch',
     async (machine) => {

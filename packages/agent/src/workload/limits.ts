@@ -12,6 +12,8 @@ export const retiredCredentialsMax = 256;
 export const deliveryDelayMs = 20;
 /** Time that the first delivery waits for a file that has neither arrived nor failed. */
 export const firstDeliveryWaitMsMax = 3_000;
+/** Time that a new workload is not ready while its reload command runs. The command may itself wait for the service's start. */
+export const firstReloadWaitMsMax = 10_000;
 /** Time after which a reload command is killed. systemd allows a service 90 seconds to reload. */
 export const reloadTimeoutMs = 100_000;
 /** Time that a batch of SVID requests stays open. */

@@ -10,7 +10,7 @@ import type { AgentContext } from './context.ts';
 import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';
 import { DeliveredFiles } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
-import { deliveryDelayMs, firstDeliveryWaitMsMax } from './limits.ts';
+import { deliveryDelayMs, firstDeliveryWaitMsMax, firstReloadWaitMsMax } from './limits.ts';
 import type { FileStatus, ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
@@ -54,6 +54,8 @@ class RunningWorkload implements Workload {
   #socket: WorkloadSocket | undefined;
   #delivery: Delivery | undefined;
   #reloadedDigest: string;
+  /** The workload is not ready before this time, or its first reload would restart a service that waited for it. */
+  #firstReloadDeadlineMs = 0;
 
   constructor(context: AgentContext, options: WorkloadOptions) {
     this.#context = context;
@@ -103,7 +105,8 @@ class RunningWorkload implements Workload {
         return { name: task, expiresMs: undefined, error, failures };
       },
     );
-    const isReady = this.#isDelivered() && delivered.every(({ state }) => state === 'current');
+    const awaitsReload = this.#context.now() < this.#firstReloadDeadlineMs;
+    const isReady = this.#isDelivered() && !awaitsReload && delivered.every(({ state }) => state === 'current');
     const spiffeId = this.#credentials.getSpiffeIdentity()?.spiffeId;
     return { name, directory, isReady, spiffeId, files: delivered, items: [...sources, ...tasks] };
   };
@@ -139,6 +142,9 @@ class RunningWorkload implements Workload {
     if (waitMs > 0) return waitMs;
     if ((await this.#delivered.write(rendered)) && rendered.files.length > 0)
       this.#context.log('info', 'wrote the files', { workload: this.#options.name });
+    const needsReload = this.#options.reload !== undefined && rendered.digest !== this.#reloadedDigest;
+    if (needsReload && rendered.isComplete && this.#delivery?.isComplete !== true)
+      this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
     const isChanged = rendered.digest !== this.#delivery?.digest;
     this.#delivery = { ...rendered, replaced, sequences };
     // An unrelated event must not cut short the backoff of a failing reload command.
@@ -162,7 +168,11 @@ class RunningWorkload implements Workload {
     const { reload } = this.#options;
     if (delivery.digest !== this.#reloadedDigest) {
       const isNeeded = reload !== undefined && delivery.files.length > 0;
-      if (isNeeded) await runReloadCommand(reload, this.#options, signal);
+      try {
+        if (isNeeded) await runReloadCommand(reload, this.#options, signal);
+      } finally {
+        if (delivery.isComplete) this.#firstReloadDeadlineMs = 0;
+      }
       this.#reloadedDigest = delivery.digest;
       if (isNeeded) this.#loops.directory?.wake();
     }
