@@ -178,3 +178,16 @@ tests:
           - { labels: '{alertname="LockstepBundleRefreshFailing", job="e"}', value: 1 }
           - { labels: '{alertname="LockstepCaNotReplicated", job="f"}', value: 1 }
           - { labels: '{alertname="LockstepRotationAwaitsStandby", job="g"}', value: 1 }
+  - name: a missed backup raises an alert; a recent one counts even if its node is gone
+    interval: 5m
+    # The test's clock starts at 0, so earlier saves have negative times. -90000 is 25 hours earlier.
+    input_series:
+      - { series: 'lockstep_snapshot_last_save_timestamp_seconds{job="missed", instance="a"}', values: -90000+0x30 }
+      - { series: 'lockstep_snapshot_last_save_timestamp_seconds{job="saved", instance="b"}', values: -900000+0x30 }
+      - { series: 'lockstep_snapshot_last_save_timestamp_seconds{job="saved", instance="c"}', values: -3600 stale }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 55m, exp_samples: [] }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 130m
+        exp_samples:
+          - { labels: '{alertname="LockstepSnapshotOverdue", job="missed"}', value: 1 }

@@ -102,6 +102,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has corrupt data and is out of service'
           description: 'It repairs itself from other nodes if it can: docs/operations/disk.md.'
+      - alert: LockstepSnapshotOverdue
+        expr: time() - max by (job) (max_over_time(lockstep_snapshot_last_save_timestamp_seconds[26h])) > 26 * 3600
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'no snapshot of {{ $labels.job }} was saved in the last 26 hours'
+          description: 'Read the log of the backup job, such as `journalctl -u lockstep-snapshot`: docs/operations/snapshots.md.'
       - alert: LockstepRevocationFailing
         expr: increase(lockstep_scheduled_jobs_failed_total[30m]) > 10
         for: 30m

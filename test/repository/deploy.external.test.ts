@@ -52,6 +52,15 @@ it('the units pass systemd-analyze verify', (context) => {
   expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
 });
 
+it.for([unit, agentUnit, `${snapshots}.service`])('%s may list the network interfaces', (path) => {
+  expect(read(path)).toMatch(/^RestrictAddressFamilies=.*\bAF_NETLINK\b/m);
+});
+
+it("the agent's guide keeps restarting a service whose files are missing", () => {
+  const example = /```ini\n(.*?)```/s.exec(read('docs/delivery/agent.md'))?.[1];
+  expect(example).toMatch(/^StartLimitIntervalSec=0$.*^\[Service\]$.*^Restart=on-failure$/ms);
+});
+
 it("the agent's guide runs no command as root with a secret's variables", () => {
   expect(read('docs/delivery/agent.md')).not.toMatch(/^Exec\w+=[-@:]*[+!]/m);
   expect(read(waitUnit)).not.toMatch(/^EnvironmentFile/m);

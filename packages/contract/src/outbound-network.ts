@@ -43,11 +43,8 @@ export interface OutboundNetwork {
  */
 export class AddressDeniedError extends LockstepError {
   /** @param target - The target as the tenant named it. It must not reveal the addresses that a name resolves to. */
-  constructor(target: string) {
-    super(
-      'unavailable',
-      `this namespace may not connect to ${target}; an operator sets the allowed addresses in sys/config/namespace-access`,
-    );
+  constructor(target: string, nextStep = 'an operator sets the allowed addresses in sys/config/namespace-access') {
+    super('unavailable', `this namespace may not connect to ${target}; ${nextStep}`);
   }
 }
 

@@ -32,6 +32,11 @@ async function overHttp(token = node.rootToken): Promise<Response> {
   return await fetch(`${node.http}/v1/${path}`, { headers: { 'X-Vault-Token': token } });
 }
 
+async function readLastSaveMs(): Promise<number> {
+  const { text } = await node.call('GET', 'sys/metrics?format=prometheus');
+  return Math.round(Number(/^lockstep_snapshot_last_save_timestamp_seconds (.*)/m.exec(text)?.[1]) * 1000);
+}
+
 async function overGrpc(token = node.rootToken): Promise<Buffer> {
   const method =
     getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['SaveSnapshot'] ?? expect.unreachable();
@@ -118,4 +123,18 @@ describe('a saved snapshot', () => {
     expect(successful.filter((line) => line.type === 'request')).toHaveLength(successful.length / 2);
     expect(successful.length).toBeGreaterThan(10);
   });
+});
+
+test('reports the time of the last save as a metric, also after a restart', async () => {
+  const before = await readLastSaveMs();
+  await (await overHttp(noSudoToken)).arrayBuffer();
+  expect(await readLastSaveMs()).toBe(before);
+  await (await overHttp()).arrayBuffer();
+  const savedMs = await readLastSaveMs();
+  expect(savedMs).toBeGreaterThan(before);
+  expect(Math.abs(Date.now() - savedMs)).toBeLessThan(3_600_000);
+  await node.stop();
+  await node.start();
+  await node.waitUntilServing();
+  expect(await readLastSaveMs()).toBe(savedMs);
 });

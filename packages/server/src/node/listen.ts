@@ -6,6 +6,8 @@ import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import { type ApiListenerHooks, type ApiListeners, startApiListeners } from './api-listeners.ts';
 import { logCertificateValidityErrors } from './listener-certificate.ts';
+import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
+import { listInterfaceAddresses } from '../request/outbound/cluster-addresses.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import {
   createCompletionRecorder,
@@ -30,6 +32,7 @@ export async function startListeners(
   nowMs: () => number,
 ): Promise<Omit<ApiListeners, 'close'> & { readonly reloadCertificates: () => Promise<void> }> {
   const { config, log, pendingWrites } = node;
+  await restoreSnapshotGauge(node);
   const onCompleted = createCompletionRecorder(node);
   const handle = createRequestHandler(node, onCompleted);
   const shedder = createLoadShedder(node);
@@ -49,6 +52,7 @@ export async function startListeners(
   logCertificateValidityErrors(config, log, node.wallMs());
   if (config.http.allowsUnauthenticatedGenerateRoot === true)
     log.warn('unauthenticated-generate-root', { port: config.http.port });
+  if (listInterfaceAddresses() === undefined) log.error('network-interfaces-unavailable', {});
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(backgroundWorkShutdownTimeoutMs));
   const workers = countRequestWorkers(node);
@@ -76,6 +80,12 @@ export async function startListeners(
   opened.use(node.readiness.start(reloadCertificates));
   startCaConfigMapPublisher(node, opened);
   return { http, grpc, reloadCertificates };
+}
+
+/** Reads the time of the last snapshot once, so that a scrape does not wait for the disk. */
+async function restoreSnapshotGauge({ config, metrics }: NodeContext): Promise<void> {
+  const saved = await readLastSnapshotSave(config.dataDirectory);
+  if (saved !== undefined) metrics.recordSnapshotSave(Date.parse(saved));
 }
 
 /** Chooses the number of request workers, and logs the choice. */

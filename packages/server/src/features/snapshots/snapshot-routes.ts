@@ -4,6 +4,7 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { createSnapshotArchive, extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../../request/node-route.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
+import type { Metrics } from '../../telemetry/metrics/metrics.ts';
 import { recordSnapshotSave } from './last-save.ts';
 import type { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import type { SnapshotSaver } from './save-snapshot.ts';
@@ -14,6 +15,7 @@ interface SnapshotContext extends RewindContext {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
   readonly config: { readonly dataDirectory: string };
+  readonly metrics: Pick<Metrics, 'recordSnapshotSave'>;
   readonly wallMs: () => number;
 }
 
@@ -37,8 +39,10 @@ async function save(node: SnapshotContext, request: ApiRequest): Promise<NodeRep
       yield chunk;
     }
     node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
+    const savedMs = node.wallMs();
+    node.metrics.recordSnapshotSave(savedMs);
     // A backup must succeed even if the node's disk is failing.
-    await recordSnapshotSave(node.config.dataDirectory, node.wallMs()).catch((error: unknown) =>
+    await recordSnapshotSave(node.config.dataDirectory, savedMs).catch((error: unknown) =>
       node.log.named('storage').warn('snapshot-time-not-recorded', toErrorLogFields(error)),
     );
   }

@@ -35,6 +35,11 @@ export class Metrics {
     labelNames: ['code', 'type'],
     registers: [this.registry],
   });
+  readonly #lastSnapshotSave = new Gauge({
+    name: 'lockstep_snapshot_last_save_timestamp_seconds',
+    help: 'Unix time at which this node last sent a whole snapshot to a client; 0 if it never has',
+    registers: [this.registry],
+  });
   #inFlight = 0;
   #countInFlight = (): number => this.#inFlight;
   #shedRequests = 0;
@@ -173,6 +178,11 @@ export class Metrics {
   /** Time since the node last shed a request or connection. Undefined if it has shed none since it started. */
   get secondsSinceShedding(): number | undefined {
     return this.#lastShedAtMs === undefined ? undefined : Math.floor((performance.now() - this.#lastShedAtMs) / 1000);
+  }
+
+  /** @param savedMs - The time of the save, in milliseconds since the Unix epoch. */
+  recordSnapshotSave(savedMs: number): void {
+    this.#lastSnapshotSave.set(savedMs / 1000);
   }
 
   logSynced(ms: number): void {
