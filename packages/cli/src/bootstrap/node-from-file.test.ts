@@ -46,6 +46,15 @@ test('node settings override shared settings', () => {
   expect(loadNode(three, 'node-3')).toMatchObject({ data_dir: '/data', http: { address: '10.0.0.3:443' } });
 });
 
+test.each([
+  ['{ type: syslog }', [{ type: 'syslog' }, { type: 'file', path: '/var/log/lockstep/audit.log' }]],
+  ['{ type: file, path: stdout }', [{ type: 'file', path: 'stdout' }]],
+  ['', []],
+])('keeps the default audit file unless the list has a file device or is empty: [%s]', (devices, audit) => {
+  expect(loadNode(`${three}  audit: [${devices}]`, 'node-1')).toMatchObject({ audit });
+  expect(loadNode(three.replace('data_dir: /data', `audit: [${devices}]`), 'node-3')).toMatchObject({ audit });
+});
+
 const regions = `
 cluster:
   secret_file: secret

@@ -41,6 +41,7 @@ export function readNodeConfigFromClusterFile(
     ...common,
     ...node.own,
     ...mergeListeners(common, node.own),
+    ...keepAuditFile(node.own['audit'] ?? common['audit']),
     node: { name: node.name },
     auto_join: { nodes: addresses, secret_file: secretFile },
   };
@@ -144,6 +145,14 @@ function parseRegions(
     all.splice(region === primary ? 0 : all.length, 0, ...entries);
   }
   return { all, common: seals.length === 0 ? shared : { ...shared, seal: seals } };
+}
+
+/** Adds the default audit file to a list of other devices, so that adding a log system does not end the local log. */
+function keepAuditFile(devices: Json | undefined): JsonObject {
+  if (!Array.isArray(devices) || devices.length === 0) return {};
+  const hasFile = devices.some((device) => isJsonObject(device) && device['type'] === 'file');
+  // The file comes last, so that an error about `audit[N]` refers to the operator's own list.
+  return hasFile ? {} : { audit: [...devices, { ...defaults.audit[0], name: 'file' }] };
 }
 
 function runsOnHost({ name, own }: NodeEntry, hostname: string): boolean {

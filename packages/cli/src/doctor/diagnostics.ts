@@ -113,7 +113,7 @@ function auditFinding(nodes: readonly JsonObject[]): DoctorFinding {
     ? createOkFinding(`${Math.min(...nodes.map(count))} audit devices`)
     : createWarningFinding(
         `only one audit device on ${lacking.join(', ')}: requests fail whenever it can't write`,
-        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
+        'list both the current device and a second one under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
       );
 }
 
