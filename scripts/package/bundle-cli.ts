@@ -72,7 +72,7 @@ function replaceServerCode(): Plugin {
     'this command needs the Lockstep server, and this is the CLI package',
     `Install the server archive, lockstep-${readManifest(repositoryRoot).version}-linux-ARCH.tar.gz, and run its bin/lockstep, or use the container image.`,
   ];
-  const code = `throw require(${JSON.stringify(join(source, 'failure.ts'))}).createLocalError(...${JSON.stringify(error)});`;
+  const code = `throw new (require(${JSON.stringify(join(source, 'failure.ts'))}).CliServerMissingError)(...${JSON.stringify(error)});`;
   return {
     name: 'replace-server-code',
     resolveId: (specifier) =>

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { cliNodeVersionMin } from '../../scripts/package/bundle-cli.ts';
 import { readManifest } from '../../scripts/package/manifests.ts';
+import { isServerCode } from '../../scripts/package/server-code.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { bash } from './release.fixture.ts';
@@ -34,9 +35,10 @@ test('has no server code, native module, dependency or install script', () => {
   expect(Object.keys(readManifest(installed)).filter((key) => /dependencies|scripts/i.test(key))).toEqual([]);
   expect(globSync('**/{*.node,*.wasm,binding.gyp,node_modules}', { cwd: installed })).toEqual([]);
   // The bundler marks the code of each source file.
-  const packages = new Set(code.match(/(?<=^\/\/ packages\/)(?!storage\/src\/tar\.ts)[^/]+/gm));
-  expect(packages).toContain('agent');
-  expect([...packages].filter((name) => /^(server|storage|core|dev-cluster|seal|auth|engine-.*)$/.test(name))).toEqual(
+  const files = code.match(/(?<=^\/\/ )packages\/.*/gm) ?? [];
+  expect(files).toContain('packages/agent/src/daemon/agent.ts');
+  expect(files.filter(isServerCode)).toEqual([]);
+  expect(files.filter((file) => /^packages\/(server\/src\/node|dev-cluster|auth|engine-[^/]*)\//.test(file))).toEqual(
     [],
   );
   expect(code).not.toMatch(/classic-level|node-gyp-build|process\.dlopen/);
@@ -140,10 +142,40 @@ describe.each([
     });
   });
 
+  test('saves and restores a snapshot, and keeps backups', async () => {
+    const output = await run(`lockstep kv put secret/restored value=saved >&2
+      lockstep snapshot save ${version}.snapshot >&2
+      lockstep kv put secret/restored value=later >&2
+      lockstep snapshot restore ${version}.snapshot >&2
+      lockstep lease resume >&2
+      lockstep kv get -field=value secret/restored
+      mkdir backups-${version}
+      lockstep snapshot backup backups-${version}`);
+    expect(output).toMatch(/^saved\s*saved .*\.snapshot\n$/);
+    await expect(
+      run(`lockstep snapshot restore -path=secret/restored ${version}.snapshot < /dev/null`),
+    ).rejects.toMatchObject({
+      stderr: expect.stringContaining('Install the server archive'),
+    });
+  });
+
+  test("validates a cluster file's syntax and policies, and names what it omits", async () => {
+    const validate = (text: string): Promise<string> => {
+      writeFileSync(join(cwd, 'validated.yaml'), text);
+      return run('lockstep config validate -f validated.yaml 2>&1 || echo $?');
+    };
+    const policy = (capability: string): string => `policies:\n  web: path "a" { capabilities = ["${capability}"] }`;
+    expect(await validate(policy('read'))).toMatch(
+      /^Not checked: the fields .*\nThe syntax and the policies are valid.*\n$/,
+    );
+    expect(await validate(policy('reed'))).toMatch(/validated.yaml:2: .*"reed".*\n1\n$/s);
+    expect(await validate('polices: {}')).toMatch(/polices.*\n1\n$/s);
+  });
+
   test.each([
     'server --config node.json',
     'dev',
-    'snapshot save file',
+    'config validate node.json',
     'plugin new x',
     'import vault',
     'config schema',

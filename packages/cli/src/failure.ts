@@ -35,6 +35,13 @@ export class CliConnectionError extends CliError {}
 /** A failed TLS handshake: the node is reachable, but its certificate or protocol was rejected. */
 export class CliTlsError extends CliConnectionError {}
 
+/** Thrown in the CLI package by an import of server code. `scripts/package/bundle-cli.ts` inserts it. */
+export class CliServerMissingError extends CliError {
+  constructor(message: string, hint: string) {
+    super(localErrorExitCode, message, hint);
+  }
+}
+
 export function createLocalError(message: string, hint?: string): CliError {
   return new CliError(localErrorExitCode, message, hint);
 }

@@ -10,7 +10,7 @@ import {
 } from '../declarative/file-options.ts';
 import { clusterFileSections, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { parseYamlFile } from '../declarative/strict-yaml.ts';
-import { createLocalError } from '../failure.ts';
+import { CliServerMissingError, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -37,14 +37,15 @@ export function buildValidateCommand(terminal: Terminal): Command {
       if (paths.length === 0) throw createLocalError('specify a node configuration, or cluster files with -f');
       const isNodeConfig =
         file !== undefined && paths.length === 1 && options.node === undefined && !isClusterFile(file);
-      const { problems, unchecked } = isNodeConfig
+      const { problems, unchecked, summary }: Findings = isNodeConfig
         ? await (await import('./validate-nodes.ts')).validateNodeConfigFile(file, terminal.environment)
         : await validateClusterFiles({ ...options, file: paths }, terminal);
       const isJson = resolveOutputFormat(self.optsWithGlobals(), terminal) === 'json';
       if (isJson) terminal.print(formatJson({ file, valid: problems.length === 0, problems, unchecked }));
       else for (const message of unchecked) terminal.printError(`Not checked: ${message}\n`);
       if (problems.length > 0) throw createLocalError(problems.join('\n'));
-      if (!isJson) terminal.print(`The ${isNodeConfig ? 'node ' : ''}configuration in ${paths.join(', ')} is valid.\n`);
+      const verdict = summary ?? `The ${isNodeConfig ? 'node ' : ''}configuration in ${paths.join(', ')} is valid.`;
+      if (!isJson) terminal.print(`${verdict}\n`);
     });
 }
 
@@ -54,12 +55,16 @@ async function validateClusterFiles(options: ValidateOptions, { environment }: T
   const pipe = files.find((path) => !statSync(path).isFile());
   if (pipe !== undefined) throw createLocalError(`${pipe} is not a regular file`, 'Save its content to a file first.');
   const declared = readClusterFileForPlan(files, environment);
-  const { validateResources } = await import('./validate-resources.ts');
+  const resources = await import('./validate-resources.ts').catch((error: unknown) => {
+    if (error instanceof CliServerMissingError && options.node === undefined) return undefined;
+    throw error;
+  });
+  if (resources === undefined) return (await import('./validate-policies.ts')).validatePoliciesOnly(declared);
   const { hasClusterSection, validateClusterSection } = await import('./validate-nodes.ts');
   const file = files.find(hasClusterSection) ?? (options.node === undefined ? undefined : files[0]);
   const findings = [
     ...(file === undefined ? [] : [validateClusterSection(file, options.node, environment)]),
-    await validateResources(declared),
+    await resources.validateResources(declared),
   ];
   return {
     problems: findings.flatMap(({ problems }) => problems),

@@ -10,6 +10,8 @@ export interface Findings {
   readonly problems: readonly string[];
   /** What could not be checked on this machine, or without a cluster. */
   readonly unchecked: readonly string[];
+  /** Replaces the statement that the files are valid, if only some kinds of checks ran. */
+  readonly summary?: string;
 }
 
 /** Checks declared resources against the engines of this build, without a cluster. */
