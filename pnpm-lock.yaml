@@ -108,6 +108,9 @@ catalogs:
     level:
       specifier: 10.0.0
       version: 10.0.0
+    liquidjs:
+      specifier: 10.31.1
+      version: 10.31.1
     mysql2:
       specifier: 3.27.0
       version: 3.27.0
@@ -297,6 +300,9 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.3.1
+      liquidjs:
+        specifier: 'catalog:'
+        version: 10.31.1
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -2909,6 +2915,11 @@ packages:
   lightningcss@1.33.0:
     resolution: {integrity: sha512-WkUDrojuJs0xkgGf2udWxa3yGBRxPtxUkB79i6aCZLRgc7PM8fZe9TosfPDcvEpQZbuFASnHYmRLBLUbmLOIIA==}
     engines: {node: '>= 12.0.0'}
+
+  liquidjs@10.31.1:
+    resolution: {integrity: sha512-JALKucOUATIZIkG17NVL/bVwuzpuWP99JJpjUAwJuzJJJ32oOOV6+VXCDbamdkzWX432ajXnPo3aXl9fAS6Zwg==}
+    engines: {node: '>=16'}
+    hasBin: true
 
   lodash.camelcase@4.3.0:
     resolution: {integrity: sha512-TwuEnCnxbc3rAvhf/LbG7tJUDzhqXyFnv3dtzLOPgCG/hODL7WFnsbwktkD7yUV0RrreP/l1PALq/YSg6VvjlA==}
@@ -5787,6 +5798,10 @@ snapshots:
       lightningcss-linux-x64-musl: 1.33.0
       lightningcss-win32-arm64-msvc: 1.33.0
       lightningcss-win32-x64-msvc: 1.33.0
+
+  liquidjs@10.31.1:
+    dependencies:
+      commander: 10.0.1
 
   lodash.camelcase@4.3.0: {}
 

@@ -9,6 +9,7 @@ catalog:
   '@grpc/reflection': 1.0.4
   '@bufbuild/buf': 1.76.0
   jose: 6.3.1
+  liquidjs: 10.31.1
   bcryptjs: 3.0.3
   ldapts: 9.2.0
   oidc-provider: 9.16.1

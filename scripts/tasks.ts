@@ -111,7 +111,7 @@ export const systemTests: Tasks = {
     summary: 'Run the Python and Go examples against a cluster',
   },
   rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
-  agent: suiteTask(['agent'], 'Feed go-spiffe, Envoy and psql from the agent while everything rotates'),
+  agent: suiteTask(['agent'], 'Feed go-spiffe, Envoy, psql and Spring Boot from the agent while everything rotates'),
   regions: suiteTask(['regions'], 'Switch and promote between two regions, with faults; a path selects one scenario'),
   'region-drill': suiteTask(['region-drill'], "Run the regions guide's drill, and promote during a CA rotation"),
   install: suiteTask(['install'], 'Build, verify, install and run a release (needs Go and cosign)'),

@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { enablePki } from '../integration/agent/agent.fixture.ts';
 import { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
@@ -40,6 +41,10 @@ async function execute(program: string, args: readonly string[], cwd = folder): 
   return (await promisify(execFile)(program, args, { cwd, env, timeout: timeout - 5_000 })).stdout;
 }
 
+/** Runs a page's commands, and stops the agents that a failed one leaves behind. */
+const runPage = (page: string, cwd?: string): Promise<string> =>
+  execute('bash', ['-c', `trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n${extractShellScript(page)}`], cwd);
+
 test("the README's first screen has a working example of lockstep run", async () => {
   const script = extractShellScript(readPage('README.md').split('\n').slice(0, 20).join('\n'));
   expect(script).toMatch(/printed=.*lockstep run/);
@@ -65,7 +70,14 @@ test('the examples of docs/delivery/README.md deliver the secret', async (contex
   if ((await execute('bash', ['-c', 'command -v vault || true'])) === '') return context.skip('vault is not installed');
   await cluster.admin.request('delete', 'sys/auth/approle');
   const page = readPage('docs/delivery/README.md');
-  await execute('bash', ['-c', extractShellScript(page)]);
+  await runPage(page);
   const [, program = ''] = /^```ts\n(.*?)^```$/ms.exec(page) ?? [];
   expect(await execute('node', ['--input-type=module', '--eval', program], import.meta.dirname)).toBe('example\n');
+});
+
+test('every command of docs/delivery/templates.md does what the page says', async (context) => {
+  if ((await execute('bash', ['-c', 'command -v vault || true'])) === '') return context.skip('vault is not installed');
+  await Promise.all([cluster.createRole('orders'), enablePki(cluster, 'pki')]);
+  mkdirSync(join(folder, 'templates'));
+  await runPage(readPage('docs/delivery/templates.md'), join(folder, 'templates'));
 });

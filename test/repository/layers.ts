@@ -75,6 +75,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The agent runs on workloads' machines, without server code or native modules.
   agent: [
     'client',
+    'contract/cpu-time.fixture',
     'contract/duration',
     'contract/secret',
     'contract/wire',

@@ -138,6 +138,16 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
+    path: 'packages/agent/src/templates/parse-template.ts',
+    because: "only a subclass of LiquidJS's parser sees every tag",
+  },
+  {
+    rule: 'inheritance',
+    path: 'packages/agent/src/templates/render-template.ts',
+    because: 'LiquidJS is extended with subclasses of its tags and its context',
+  },
+  {
+    rule: 'inheritance',
     path: 'packages/core/src/peers/pinned-credentials.ts',
     because: 'grpc-js accepts custom connections only from a subclass of its credentials',
   },

@@ -65,6 +65,12 @@ const scenarios: { readonly [name: string]: Attributes } = {
   'many large trust stores': repeatFile(10, 'from: apps/roots, format: pkcs12, field: trust_bundle'),
   'an oversized trust store': repeatFile(2, 'from: apps/more-roots, format: pkcs12, field: trust_bundle'),
   'templates that repeat an object': repeatFile(20, `from: apps/object, template: "${'{{a}}'.repeat(100)}"`),
+  'templates with nested loops': repeatFile(
+    20,
+    `from: apps/object, template: "${'{% for b in a %}'.repeat(3)}${'{% endfor %}'.repeat(3)}"`,
+  ),
+  'templates that escape a large value': repeatFile(20, 'from: apps/quotes, template: "{{ a | shell | properties }}"'),
+  'many long templates': repeatFile(8, `from: apps/pair, template: "${'{{1}}'.repeat(3_000)}"`),
   'many variables': repeatFile(40, 'from: apps/fields, format: env'),
   'a long prefix': repeatFile(1, `from: apps/fields, format: env, prefix: ${'A'.repeat(15_000)}`),
   'values that need quoting': repeatFile(100, 'from: apps/quotes, format: env'),

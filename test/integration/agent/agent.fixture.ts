@@ -16,6 +16,7 @@ import { SecretsCluster } from './secrets-cluster.fixture.ts';
 export async function startAgentCluster(): Promise<SecretsCluster> {
   const cluster = await SecretsCluster.start();
   const shared = `path "secret/data/shared/*" { capabilities = ["read"] }
+    path "secret/metadata/shared/*" { capabilities = ["list"] }
     path "database/creds/*" { capabilities = ["read"] }
     path "+/sign/*" { capabilities = ["update"] }`;
   await Promise.all([

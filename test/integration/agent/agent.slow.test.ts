@@ -319,7 +319,7 @@ describe('the agent', () => {
       );
       expect(failing.map(([name, item]) => machine.findItem(name, item)?.error)).toEqual([
         expect.stringMatching(/"read" capability on "secret\/data\/other".*lockstep policy explain/),
-        expect.stringMatching(/^the secret has no field "kye"; it has \[.*"private_key"/),
+        expect.stringMatching(/^line 1 of the template: kye is missing; the secret has \[.*"private_key"/),
         'certificate must be certificates in PEM',
         expect.stringContaining('role requires keys of type rsa; key_type is ec-256'),
         'cannot reload the workload: sh exited with status 3',

@@ -54,6 +54,17 @@ describe.concurrent('an agent', () => {
     expect(machine.logged.filter((line) => line.includes('subscribed to changes'))).toHaveLength(1);
   });
 
+  test('learns of a secret that is added to a folder, or removed from it', async () => {
+    await cluster.write('secret/data/shared/folder/a', { data: { key: '1' } });
+    const template = '{% for secret in all %}{{ secret[0] }}={{ secret[1].key }};{% endfor %}';
+    const files = { all: { template, sources: { all: 'secret/shared/folder/' } } };
+    const machine = await start('folder', { orders: { spiffe: 'spiffe/role/hosts', files } });
+    await cluster.write('secret/data/shared/folder/b/c', { data: { key: '2' } });
+    await machine.waitFor(() => machine.read('orders/all') === 'a=1;b/c=2;');
+    await cluster.admin.request('delete', 'secret/metadata/shared/folder/a');
+    await machine.waitFor(() => machine.read('orders/all') === 'b/c=2;');
+  });
+
   test('replaces its SVID after a taint', async () => {
     await enableSpiffe(cluster, 'tainted');
     const machine = await start('taint', { orders: { spiffe: 'tainted/role/hosts', token: false } });

@@ -65,6 +65,49 @@ async function createAppRole(name: string, path: string): Promise<LoginMethod> {
   return { method: 'approle', roleId: () => name, secretId: () => requireText(created, 'secret_id') };
 }
 
+describe('a folder', () => {
+  it.each([
+    ['kv', '', (a: string) => ({ a })],
+    ['kv-v2', 'data/', (a: string) => ({ data: { a } })],
+  ])('of %s has the secrets below it, and follows additions and deletions', async (type, data, toBody) => {
+    const mount = `folder/${type}`;
+    await cluster.write(`sys/mounts/${mount}`, { type });
+    for (const name of ['apps', 'apps/b', 'apps/eu/a #?%', 'apps2/c'])
+      await cluster.write(`${mount}/${data}${name}`, toBody(name));
+    const { source, refresh } = await open(cluster.admin, `${mount}/apps/`);
+    expect(source.revealFields()).toEqual({ b: { a: 'apps/b' }, 'eu/a #?%': { a: 'apps/eu/a #?%' } });
+    await cluster.write(`${mount}/${data}apps/a`, toBody('new'));
+    await cluster.admin.request('delete', `${mount}/${data}apps/b`);
+    await refresh();
+    expect(Object.keys(source.revealFields())).toEqual(['a', 'eu/a #?%']);
+  });
+
+  it('keeps its last secrets if one is denied, instead of omitting it', async () => {
+    await cluster.write('secret/data/denied/a', { data: { a: '1' } });
+    const session = logIn(await createAppRole('folder', 'secret/data/denied/a'));
+    await expect(open(session, 'secret/denied/')).rejects.toThrow('"list" capability on "secret/metadata/denied/"');
+    const policy = `path "secret/data/denied/a" { capabilities = ["read"] }
+      path "secret/metadata/denied/" { capabilities = ["list"] }`;
+    await cluster.write('sys/policies/acl/folder', { policy });
+    const { source, refresh, errors } = await open(session, 'secret/denied/');
+    for (const name of ['a', 'b']) await cluster.write(`secret/data/denied/${name}`, { data: { a: '2' } });
+    await refresh();
+    expect(errors).toEqual([expect.stringContaining('"read" capability on "secret/data/denied/b"')]);
+    expect(source.revealFields()).toEqual({ a: { a: '1' } });
+  });
+
+  it('is refused if it does not exist, is not in a KV mount, or is too large', async () => {
+    await expect(open(cluster.admin, 'secret/absent/')).rejects.toThrow('"secret/metadata/absent/" has no secrets');
+    await expect(open(cluster.admin, 'database/roles/')).rejects.toThrow('only a path in a KV mount');
+    const fill = (folder: string, length: number, a: string): Promise<unknown> =>
+      Promise.all(Array.from({ length }, (_, at) => cluster.write(`secret/data/${folder}/${at}`, { data: { a } })));
+    await fill('large', 6, 'a'.repeat(750_000));
+    await expect(open(cluster.admin, 'secret/large/')).rejects.toThrow('secrets have more than 4194304 bytes');
+    for (let index = 0; index < 10; index++) await fill(`many/${index}`, 50, '');
+    await expect(open(cluster.admin, 'secret/many/')).rejects.toThrow('more than 500 secrets and subfolders');
+  });
+});
+
 describe('a source without a lease', () => {
   it('reads both KV versions at a mount path with a slash', async () => {
     await cluster.write('sys/mounts/team/v1', { type: 'kv' });

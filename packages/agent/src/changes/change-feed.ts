@@ -125,7 +125,7 @@ class ChangeFeed {
       this.#selector.recordSuccess(index);
       this.#logChange('subscribed to changes');
     };
-    const onEvent = (text: string): void => this.#noteChange(JSON.parse(text).data?.event?.metadata?.data_path);
+    const onEvent = (text: string): void => this.#noteEvent(JSON.parse(text).data?.event?.metadata?.data_path);
     const expiry = this.#selector.isFallback(index) ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
       const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);
@@ -142,11 +142,17 @@ class ChangeFeed {
     this.#loggedMessage = message;
   }
 
+  /** Notes the change of a secret for its own watchers, and for those of the folders above it. */
+  #noteEvent(path: string | undefined): void {
+    for (const { apiPath } of this.watches)
+      if (apiPath.endsWith('/') ? path?.startsWith(apiPath) : path === apiPath) this.#noteChange(apiPath);
+  }
+
   /** Notifies the watchers of a path soon. Changes that arrive meanwhile cause no further read. */
   #noteChange(path: string): void {
     const listWatches = (): readonly { readonly notify: () => void }[] =>
       [...this.watches].filter(({ apiPath }) => apiPath === path);
-    if (this.#changedPaths.has(path) || listWatches().length === 0) return;
+    if (this.#changedPaths.has(path)) return;
     this.#changedPaths.add(path);
     setTimeout(() => {
       this.#changedPaths.delete(path);

@@ -22,6 +22,8 @@ const login = 'login: { method: aws }\n';
 const workload = (text: string): string => `${login}workloads:\n  a:\n    ${text.replaceAll('\n', '\n    ')}\n`;
 /** The text starts on line 6. */
 const fileEntry = (text: string): string => workload(`files:\n  f:\n    ${text.replaceAll('\n', '\n    ')}`);
+const listSources = (length: number, end: string): string =>
+  `template: a\nsources: { ${Array.from({ length }, (_, index) => `s${index}: secret/${index}${end}`).join(', ')} }`;
 
 describe('readAgentConfig', () => {
   it("prefers the addresses of the agent's region", () => {
@@ -72,7 +74,23 @@ describe('readAgentConfig', () => {
       workload('spiffe: s/role/r\nfiles:\n  svid.key: {}'),
       '6: workloads.a.files.svid.key is a file that the agent writes itself',
     ],
-    [fileEntry('from: secret/a'), '5: workloads.a.files.f needs format, field or template'],
+    [fileEntry('from: secret/a'), '5: workloads.a.files.f needs format, field, template or template_file'],
+    [
+      fileEntry('from: secret/a\ntemplate: |\n  hunter2\n  {{key | base64Decode}}'),
+      '7: workloads.a.files.f.template is invalid at line 2 of the template: the filter "base64Decode" is unknown',
+    ],
+    [fileEntry('from: secret/a\ntemplate_file: a'), '7: workloads.a.files.f.template_file cannot be read: ENOENT'],
+    [fileEntry('from: secret/a\ntemplate_file: /dev/zero'), '7: workloads.a.files.f.template_file must be a file'],
+    [fileEntry('from: a/b\ntemplate: a\ntemplate_file: a'), '7: workloads.a.files.f.template cannot be combined'],
+    [fileEntry('sources: { a: a/b }\nformat: json'), '6: workloads.a.files.f.sources needs template'],
+    [fileEntry('sources: {}'), '6: workloads.a.files.f.sources must name at least one source'],
+    [fileEntry('sources: { a: a/b }\nfrom: a/b'), '7: workloads.a.files.f.from cannot be combined with sources'],
+    [fileEntry('sources: { empty: a/b }'), '6: workloads.a.files.f.sources.empty must be named with'],
+    [fileEntry('sources: { a: svid }'), '6: workloads.a.files.f.sources.a is svid, but the workload has no spiffe'],
+    [fileEntry('sources: { a: { from: a/b, field: c } }'), '6: workloads.a.files.f.sources.a.field is unknown here'],
+    [fileEntry(listSources(101, '')), '4: workloads.a.files must have at most 100 different sources'],
+    [fileEntry(listSources(9, '/')), '4: workloads.a.files must have at most 8 different folders'],
+    [fileEntry('from: secret/a//'), '6: workloads.a.files.f.from must be a path'],
     [fileEntry('from: secret/../a'), '6: workloads.a.files.f.from must be a path'],
     [fileEntry('from: svid'), '6: workloads.a.files.f.from is svid, but the workload has no spiffe'],
     [fileEntry('from: secret/a\nformat: xml'), '7: workloads.a.files.f.format must be one of env, json, pem, pkcs12'],

@@ -49,7 +49,7 @@ export const privateDirectoryName = '.agent';
 /** @throws {ConfigError} With the line of the first invalid setting. */
 export function readAgentConfig(file: string): AgentConfig {
   const root = readSettings(file);
-  return { ...parseAgentSettings(root, file), workloads: parseWorkloads(root.get('workloads')) };
+  return { ...parseAgentSettings(root, file), workloads: parseWorkloads(root.get('workloads'), dirname(file)) };
 }
 
 /** Like `readAgentConfig`, but ignores the workloads, so that a mistake in one does not prevent `status` or `revoke`. */

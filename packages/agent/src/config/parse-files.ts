@@ -7,29 +7,36 @@ import {
   isValidFileName,
   keyTypes,
 } from '../files/file-spec.ts';
-import { filesPerWorkloadMax } from '../workload/limits.ts';
+import { filesPerWorkloadMax, foldersPerWorkloadMax, sourcesPerWorkloadMax } from '../workload/limits.ts';
+import { parseTemplateSetting } from './parse-template-setting.ts';
 import type { Setting } from './setting.ts';
 
 const certificateKeys = ['common_name', 'alt_names', 'ip_sans', 'uri_sans', 'ttl', 'key_type'];
 export const fileKeys: readonly string[] = [
   'from',
+  'sources',
   'format',
   'field',
   'template',
+  'template_file',
   'prefix',
   'password',
   ...certificateKeys,
 ];
+
+interface FilesOptions {
+  readonly hasSpiffe: boolean;
+  readonly hasTokenFile: boolean;
+  /** The directory to which `template_file` is relative. Without it, no setting can name a local file. */
+  readonly templateDirectory?: string;
+}
 
 /**
  * Parses a mapping from file names to their settings.
  *
  * @throws {ConfigError}
  */
-export function parseFiles(
-  files: Setting,
-  workload: { readonly hasSpiffe: boolean; readonly hasTokenFile: boolean },
-): readonly FileSpec[] {
+export function parseFiles(files: Setting, workload: FilesOptions): readonly FileSpec[] {
   const { socket, token, svidChain, svidKey, bundle } = builtInNames;
   const reserved: readonly string[] = [
     socket,
@@ -37,20 +44,59 @@ export function parseFiles(
     ...(workload.hasSpiffe ? [svidChain, svidKey, bundle] : []),
   ];
   if (files.asEntries().length > filesPerWorkloadMax) files.fail(`must have at most ${filesPerWorkloadMax} files`);
-  return files.asEntries().map(([name, file]) => {
+  const specs = files.asEntries().map(([name, file]) => {
     if (!isValidFileName(name))
       file.fail('must be named with letters, digits and ._@+-, and must not start with two dots');
     if (reserved.includes(name)) file.fail('is a file that the agent writes itself; choose another name');
-    const source = parseSource(file.allowKeys(fileKeys));
-    if (source.kind === 'svid' && !workload.hasSpiffe) file.get('from').fail('is svid, but the workload has no spiffe');
-    return { name, sources: [source], format: parseFormat(file) };
+    const named = listNamedSources(file.allowKeys(fileKeys));
+    const sources = (named?.map(([, source]) => source) ?? [file]).map((source) => parseSource(source, workload));
+    const sourceNames = named?.map(([sourceName]) => sourceName);
+    return {
+      name,
+      sources,
+      format: parseTemplateSetting(file, sourceNames, workload.templateDirectory) ?? parseFormat(file),
+    };
   });
+  checkSourceCounts(
+    files,
+    specs.flatMap(({ sources }) => sources),
+  );
+  return specs;
 }
 
-function parseSource(file: Setting): FileSource {
-  const path = file.get('from').asApiPath();
+function checkSourceCounts(files: Setting, sources: readonly FileSource[]): void {
+  if (new Set(sources.map((source) => JSON.stringify(source))).size > sourcesPerWorkloadMax)
+    files.fail(`must have at most ${sourcesPerWorkloadMax} different sources`);
+  const folders = sources.flatMap((source) =>
+    source.kind === 'secret' && source.path.endsWith('/') ? source.path : [],
+  );
+  if (new Set(folders).size > foldersPerWorkloadMax)
+    files.fail(`must have at most ${foldersPerWorkloadMax} different folders as sources`);
+}
+
+/** Returns the entries of `sources`, or undefined if the file has only `from`. */
+function listNamedSources(file: Setting): ReturnType<Setting['asEntries']> | undefined {
+  const entries = file.get('sources').optional?.asEntries();
+  if (entries === undefined) return undefined;
+  if (entries.length === 0) file.get('sources').fail('must name at least one source');
+  for (const key of ['from', ...certificateKeys]) file.get(key).optional?.fail('cannot be combined with sources');
+  for (const [name, source] of entries) {
+    if (!/^(?!(true|false|nil|null|empty|blank|and|or|not|contains|forloop)$)[A-Za-z_]\w*$/.test(name))
+      source.fail('must be named with letters, digits and _, and not with a keyword of Liquid');
+    if (!source.isText) source.allowKeys(['from', ...certificateKeys]);
+  }
+  return entries;
+}
+
+/** @param file - A path, or a mapping with `from`. */
+function parseSource(file: Setting, { hasSpiffe }: FilesOptions): FileSource {
+  const from = file.isText ? file : file.get('from');
+  const path = from.asSourcePath();
+  if (path === 'svid' && !hasSpiffe) from.fail('is svid, but the workload has no spiffe');
   const [, mount, role] = /^(.+)\/(?:issue|sign)\/([^/]+)$/.exec(path) ?? [];
-  const certificateSetting = certificateKeys.map((key) => file.get(key).optional).find(Boolean);
+  const certificateSetting = file.isText
+    ? undefined
+    : certificateKeys.map((key) => file.get(key).optional).find(Boolean);
   if (certificateSetting === undefined) return path === 'svid' ? { kind: 'svid' } : { kind: 'secret', path };
   if (mount === undefined || role === undefined)
     return certificateSetting.fail('needs a PKI role in from, such as pki/issue/web');
@@ -71,16 +117,13 @@ function parseSource(file: Setting): FileSource {
 }
 
 function parseFormat(file: Setting): FileFormat {
-  const [field, template, prefix, password] = ['field', 'template', 'prefix', 'password'].map(
-    (key) => file.get(key).optional,
-  );
+  const [field, prefix, password] = ['field', 'prefix', 'password'].map((key) => file.get(key).optional);
   const format = file.get('format').optional?.asChoice(['env', 'json', 'pem', 'pkcs12']);
   if (format !== 'env') prefix?.fail('needs format: env');
   if (format !== 'pkcs12') password?.fail('needs format: pkcs12');
-  if (format !== undefined || field !== undefined) template?.fail('cannot be combined with format or field');
-  if (template !== undefined) return { kind: 'template', text: template.asText() };
+  file.get('sources').optional?.fail('needs template or template_file');
   if (format === undefined)
-    return { kind: 'field', field: field?.asText() ?? file.fail('needs format, field or template') };
+    return { kind: 'field', field: field?.asText() ?? file.fail('needs format, field, template or template_file') };
   if (format === 'pkcs12') {
     const isTrustStore = field?.asChoice(['trust_bundle']) !== undefined;
     return { kind: format, password: password?.asText() ?? 'changeit', isTrustStore };

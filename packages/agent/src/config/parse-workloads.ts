@@ -30,14 +30,15 @@ const lookupTimeoutMs = 10_000;
 /**
  * Parses the mapping from workloads' names to their settings. It looks up users and groups on this machine.
  *
+ * @param templateDirectory - The directory to which the paths of templates are relative.
  * @throws {ConfigError}
  */
-export function parseWorkloads(workloads: Setting): readonly WorkloadSpec[] {
+export function parseWorkloads(workloads: Setting, templateDirectory: string): readonly WorkloadSpec[] {
   const entries = workloads.asEntries();
   if (entries.length > workloadsPerAgentMax) workloads.fail(`must have at most ${workloadsPerAgentMax} workloads`);
   const namesByGroup = new Map<number, string>();
   return entries.map(([name, workload]) => {
-    const spec = parseWorkload(name, workload.allowKeys(workloadKeys));
+    const spec = parseWorkload(name, workload.allowKeys(workloadKeys), templateDirectory);
     if (spec.access.kind !== 'group') return spec;
     const other = namesByGroup.get(spec.access.groupId);
     if (other !== undefined)
@@ -47,7 +48,7 @@ export function parseWorkloads(workloads: Setting): readonly WorkloadSpec[] {
   });
 }
 
-function parseWorkload(name: string, workload: Setting): WorkloadSpec {
+function parseWorkload(name: string, workload: Setting, templateDirectory: string): WorkloadSpec {
   if (!/^[a-z\d][\w.-]{0,62}$/i.test(name))
     workload.fail('must be named with at most 63 letters, digits and ._-, starting with a letter or digit');
   const [spiffe, token, files, reload, delay] = ['spiffe', 'token', 'files', 'reload', 'revocation_delay'].map(
@@ -60,7 +61,7 @@ function parseWorkload(name: string, workload: Setting): WorkloadSpec {
     name,
     access: parseAccess(workload),
     spiffe: spiffe && parseSpiffe(spiffe, name),
-    files: files === undefined ? [] : parseFiles(files, { hasSpiffe, hasTokenFile }),
+    files: files === undefined ? [] : parseFiles(files, { hasSpiffe, hasTokenFile, templateDirectory }),
     hasTokenFile,
     reload: reload && parseReload(reload),
     revocationDelayMs: delay && delay.asSeconds(0) * 1_000,

@@ -8,6 +8,8 @@ export class ConfigError extends Error {}
 
 type Path = readonly (string | number)[];
 
+const apiPathPattern = /^(?!(.*\/)?\.\.?(\/|$))[^/\p{Cc}]+(\/[^/\p{Cc}]+)*$/u;
+
 interface Origin {
   readonly name: string;
   readonly document: Document;
@@ -108,9 +110,17 @@ export class Setting {
     return isValid ? seconds : this.#reject(`a duration such as 90s or 1h, of at least ${min}s`);
   }
 
+  /** Returns a path of the API, which ends with a slash if it names a folder. */
+  asSourcePath(): string {
+    const path = typeof this.#value === 'string' ? this.#value.replace(/\/$/, '') : '';
+    return apiPathPattern.test(path)
+      ? this.asText()
+      : this.#reject('a path such as secret/app, or secret/apps/ for a folder');
+  }
+
   /** Returns a path of the API. */
   asApiPath(): string {
-    return this.asText(/^(?!(.*\/)?\.\.?(\/|$))[^/\p{Cc}]+(\/[^/\p{Cc}]+)*$/u, 'a path without a slash at either end');
+    return this.asText(apiPathPattern, 'a path without a slash at either end');
   }
 
   #asMap(): ReadonlyMap<unknown, unknown> {

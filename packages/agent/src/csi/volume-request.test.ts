@@ -134,6 +134,8 @@ describe('volume attributes', () => {
     [{ spiffe: '', token: 'false' }, 'would be empty'],
     [{ token: '' }, 'token must be'],
     [{ files: 'a: { from: apps/a, format: json }\nb: { from: apps/a, address: b }' }, 'files:2: b.address is unknown'],
+    [{ files: 'a: { from: apps/a, template_file: /etc/passwd }' }, 'a.template_file is not available to a pod'],
+    [{ files: `a: { from: apps/a, template: "{% include '/etc/passwd' %}" }` }, 'the tag "include" is unknown'],
     [{ files: 'null' }, 'must be a mapping'],
     [{ files: '#'.repeat(20_000) }, 'at most'],
     [{ files: repeatName(3_000) }, 'expand too far'],

@@ -9,9 +9,8 @@ export interface FileSpec {
 }
 
 export type FileSource =
-  | { readonly kind: 'secret'; readonly path: string }
-  | { readonly kind: 'svid' }
-  | CertificateRequest;
+  /** A path that ends with a slash is a folder of a KV mount. Each secret below it is a field. */
+  { readonly kind: 'secret'; readonly path: string } | { readonly kind: 'svid' } | CertificateRequest;
 
 /** A certificate from a PKI role, for a key that the agent generates. */
 export interface CertificateRequest {
@@ -36,7 +35,14 @@ export type FileFormat =
   | { readonly kind: 'pem' }
   | { readonly kind: 'pkcs12'; readonly password: string; readonly isTrustStore: boolean }
   | { readonly kind: 'field'; readonly field: string }
-  | { readonly kind: 'template'; readonly text: string };
+  | TemplateFormat;
+
+export interface TemplateFormat {
+  readonly kind: 'template';
+  readonly text: string;
+  /** The variable of each of the file's sources. Without names, the fields of the only source are the variables. */
+  readonly sourceNames: readonly string[] | undefined;
+}
 
 /** The entries that the agent itself creates in a workload's directory. */
 export const builtInNames = {

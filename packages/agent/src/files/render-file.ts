@@ -4,12 +4,13 @@ import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
-import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
+import { renderTemplate } from '../templates/render-template.ts';
+import { fieldListLengthMax } from '../workload/limits.ts';
 import type { FileFormat } from './file-spec.ts';
 
 export interface RenderedFile {
-  /** The text that the file is made of. It changes exactly when the file must be written again. */
-  readonly text: string;
+  /** What the file is made of. It changes exactly when the file must be written again. */
+  readonly input: string | Uint8Array;
   /** Returns the content. A key store has random salts, so it differs between calls. */
   readonly encode: () => string | Uint8Array;
 }
@@ -21,11 +22,11 @@ export interface RenderedFile {
 export function renderFile(format: FileFormat, sources: readonly JsonObject[]): RenderedFile {
   const [fields = {}] = sources;
   if (format.kind === 'pkcs12') return renderKeyStore(format, fields);
-  const text = renderText(format, fields);
-  return { text, encode: () => text };
+  const input = format.kind === 'template' ? renderTemplate(format, sources) : renderText(format, fields);
+  return { input, encode: () => input };
 }
 
-function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fields: JsonObject): string {
+function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' | 'template' }>, fields: JsonObject): string {
   switch (format.kind) {
     case 'env':
       return formatEnvFile(toVariables(fields, format.prefix));
@@ -35,23 +36,9 @@ function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fi
       return `${getField(fields, 'private_key').trim()}\n${getField(fields, getChainName(fields)).trim()}\n`;
     case 'field':
       return getField(fields, format.field);
-    case 'template':
-      return renderTemplate(format.text, fields);
     default:
       return format satisfies never;
   }
-}
-
-function renderTemplate(text: string, fields: JsonObject): string {
-  const values = new Map<string, string>();
-  let length = 0;
-  return text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => {
-    const value = values.get(name) ?? getField(fields, name);
-    values.set(name, value);
-    length += value.length;
-    if (length > filesBytesMax) throw new Error(`the template yields more than ${filesBytesMax} bytes`);
-    return value;
-  });
 }
 
 function renderKeyStore(
@@ -69,7 +56,7 @@ function renderKeyStore(
         : parseUntrustedPrivateKey(key, 'private_key').export({ type: 'pkcs8', format: 'der' });
     return encodePkcs12KeyStore({ pkcs8, certificates, password, mac: 'hmac' });
   };
-  return { text: JSON.stringify([password, chain, key]), encode };
+  return { input: JSON.stringify([password, chain, key]), encode };
 }
 
 const getChainName = (fields: JsonObject): string => ('chain' in fields ? 'chain' : 'certificate');

@@ -14,10 +14,11 @@ export function formatEnvFile(variables: readonly Pick<Variable, 'name' | 'value
     throw new FormatError(
       `a field would set ${reserved.name}, which is reserved because it changes how programs run; rename the field`,
     );
-  return variables.map(({ name, value }) => `${name}=${quote(value)}\n`).join('');
+  return variables.map(({ name, value }) => `${name}=${quoteForShell(value)}\n`).join('');
 }
 
-function quote(value: string): string {
+/** Returns `value` as one word of a POSIX shell. */
+export function quoteForShell(value: string): string {
   if (/^[\w@%+=:,./-]*$/.test(value)) return value;
   return value.includes("'") ? `"${value.replace(/["$\\`]/g, '\\$&')}"` : `'${value}'`;
 }

@@ -10,6 +10,8 @@ export interface SecretLocation {
   readonly path: string;
   /** The path that policies and events name, such as `secret/data/app` for `secret/app`. */
   readonly apiPath: string;
+  /** The path that lists a KV folder, such as `secret/metadata/apps/` for `secret/apps/`. */
+  readonly listPath?: string;
   /** `assumed-kv-v2` means that the token cannot see the mount, or that there is none. */
   readonly engine: 'kv-v1' | 'kv-v2' | 'assumed-kv-v2' | 'other';
 }
@@ -38,7 +40,12 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
       throw new RequestError(outcome);
     // Read the secret anyway, because only that denial has an ID.
     if (/\/(static-)?creds\/|^[^/]*$/.test(path)) return { path, apiPath: path, engine: 'other' };
-    return { path, apiPath: path.replace('/', '/data/'), engine: 'assumed-kv-v2' };
+    return {
+      path,
+      apiPath: path.replace('/', '/data/'),
+      listPath: path.replace('/', '/metadata/'),
+      engine: 'assumed-kv-v2',
+    };
   }
   const { path: mount, type, options } = outcome.data;
   // `auth/token/lookup-self` would hand the caller's token to whoever wrote the path.
@@ -55,8 +62,9 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
       message: 'a PKI role cannot be read; to get a certificate, set common_name or alt_names in a file of the agent',
     });
   if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
-  if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, engine: 'kv-v1' };
-  return { path, apiPath: `${mount}data/${path.slice(mount.length)}`, engine: 'kv-v2' };
+  if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, listPath: path, engine: 'kv-v1' };
+  const name = path.slice(mount.length);
+  return { path, apiPath: `${mount}data/${name}`, listPath: `${mount}metadata/${name}`, engine: 'kv-v2' };
 }
 
 /**

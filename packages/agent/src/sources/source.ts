@@ -15,6 +15,7 @@ import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/r
 import type { Secret } from '@lockstep/contract/secret';
 import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
 import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
+import { readFolder } from './read-folder.ts';
 import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
@@ -28,7 +29,7 @@ export type SourceClient = Pick<Client, 'request'> & Partial<Pick<AuthenticatedC
 export type WatchChanges = (apiPath: string, notify: () => void) => () => void;
 
 export interface SourceOptions extends BackgroundOptions {
-  /** A KV path without `data/`, or another path that can be read, such as `database/creds/orders`. */
+  /** A KV path without `data/`, a KV folder with a final slash, or another path that can be read, such as `database/creds/orders`. */
   readonly path: string;
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
@@ -298,7 +299,8 @@ export class Source {
     const sentAtMs = now();
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.
     this.#location = undefined;
-    const response = await readSecret(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
+    const read = path.endsWith('/') ? readFolder : readSecret;
+    const response = await read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
     const { fields, lease, version, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];

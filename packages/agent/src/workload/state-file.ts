@@ -8,7 +8,8 @@ import { hasErrorCode, OpenDirectory } from '../directory/open-directory.ts';
 const header = 'lockstep-agent-state 1';
 const fileName = 'state';
 
-export const computeDigest = (text: string): string => createHash('sha256').update(text).digest('base64url');
+export const computeDigest = (data: string | Uint8Array): string =>
+  createHash('sha256').update(data).digest('base64url');
 
 /** The file `state` in a directory that only the agent can enter. */
 export class StateFile<State> {

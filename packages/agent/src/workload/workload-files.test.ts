@@ -7,14 +7,14 @@ import { FileRenderer } from './workload-files.ts';
 const { signal } = new AbortController();
 
 it.each([
-  ['one template', { small: '{{a}}', large: '{{a}}'.repeat(100_000) }, 'the template yields more'],
+  ['one template', { small: '{{a}}', large: '{{a}}'.repeat(1_000) }, 'the template yields more'],
   ['a run of large files', { small: '{{a}}', b: '{{a}}{{a}}', c: '{{a}}{{a}}', d: '{{a}}{{a}}' }, 'an earlier file'],
   ['several files', { small: '{{a}}', large: '{{a}}{{a}}' }, 'files would have more'],
 ])('omits a file if %s would exceed the size limit', async (_, templates, reason) => {
   const files = Object.entries(templates).map(([name, text]) => ({
     name,
     sources: [{ kind: 'secret', path: 'a' }] as const,
-    format: { kind: 'template', text } as const,
+    format: { kind: 'template', text, sourceNames: undefined } as const,
   }));
   const health = new ItemHealth(() => undefined);
   const value = { fields: { a: 'a'.repeat(filesBytesMax / 2) }, expiresMs: undefined };

@@ -66,7 +66,7 @@ export function combineVersions(values: readonly SourceValue[]): FileVersion {
 /** The JSON form of a rendered file. */
 export interface SavedFile extends FileVersion {
   readonly name: string;
-  /** Digest of the text that the file is made of. */
+  /** Digest of what the file is made of. */
   readonly digest: string;
   readonly base64: string;
 }
@@ -128,16 +128,16 @@ export class FileRenderer {
     const { name, format } = file;
     try {
       if (this.#renderedBytes > renderedBytesMax) throw new Error('an earlier file of the workload is too large');
-      const { text, encode } = renderFile(
+      const { input, encode } = renderFile(
         format,
         values.map(({ fields }) => fields),
       );
-      const bytes = Buffer.byteLength(text);
+      const bytes = Buffer.byteLength(input);
       this.#renderedBytes += bytes;
       const others = this.#listRendered().filter((other) => other.name !== name);
       if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), bytes) > filesBytesMax)
         throw new Error(`the workload's files would have more than ${filesBytesMax} bytes`);
-      const digest = computeDigest(text);
+      const digest = computeDigest(input);
       const before = this.#rendered.get(name);
       const base64 = digest === before?.digest ? before.base64 : Buffer.from(encode()).toString('base64');
       this.#rendered.set(name, { name, digest, base64, ...combineVersions(values) });

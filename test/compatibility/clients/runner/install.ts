@@ -43,6 +43,7 @@ const fromMaven = (name: string): ClientInstallation => ({
 });
 export const javaInstallation: ClientInstallation = fromMaven('java');
 export const javaSpiffeInstallation: ClientInstallation = fromMaven('java-spiffe');
+export const springBootInstallation: ClientInstallation = fromMaven('spring-boot');
 
 const fromConda = (name: string, ...packages: string[]): ClientInstallation => ({
   name,

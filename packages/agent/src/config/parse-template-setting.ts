@@ -1,0 +1,48 @@
+import { isUtf8 } from 'node:buffer';
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { TemplateFormat } from '../files/file-spec.ts';
+import { templateBytesMax } from '../templates/limits.ts';
+import { parseTemplate } from '../templates/parse-template.ts';
+import { describeError } from '../workload/item-health.ts';
+import type { Setting } from './setting.ts';
+
+/**
+ * Reads and checks a file's `template` or `template_file`. Returns undefined if it has neither.
+ *
+ * @param directory - The directory to which `template_file` is relative. Without it, that key is refused.
+ * @throws {ConfigError}
+ */
+export function parseTemplateSetting(
+  file: Setting,
+  sourceNames: readonly string[] | undefined,
+  directory: string | undefined,
+): TemplateFormat | undefined {
+  const [inline, path] = [file.get('template').optional, file.get('template_file').optional];
+  const setting = inline ?? path;
+  if (setting === undefined) return undefined;
+  for (const key of ['format', 'field', 'prefix', 'password', ...(inline === undefined ? [] : ['template_file'])])
+    if (file.get(key).optional !== undefined) setting.fail(`cannot be combined with ${key}`);
+  const text = inline?.asText() ?? readTemplateFile(setting, directory);
+  try {
+    parseTemplate(text, sourceNames);
+  } catch (error) {
+    setting.fail(`is invalid at ${describeError(error)}`);
+  }
+  return { kind: 'template', text, sourceNames };
+}
+
+function readTemplateFile(setting: Setting, directory: string | undefined): string {
+  if (directory === undefined) return setting.fail('is not available to a pod; put the text in template');
+  const path = resolve(directory, setting.asText());
+  let bytes: Buffer | undefined;
+  try {
+    const status = statSync(path);
+    if (status.isFile() && status.size <= templateBytesMax) bytes = readFileSync(path);
+  } catch (error) {
+    setting.fail(`cannot be read: ${describeError(error)}`);
+  }
+  // An empty file is probably one that is being replaced.
+  if (bytes !== undefined && bytes.length > 0 && isUtf8(bytes)) return bytes.toString();
+  return setting.fail(`must be a file in UTF-8 with 1 to ${templateBytesMax} bytes`);
+}

@@ -1,0 +1,180 @@
+// Renders a Liquid template. A pod's author writes the template and often its secrets, so all work is counted. A count, unlike
+// the engine's time limit, gives the same result on a busy machine.
+import { isUtf8 } from 'node:buffer';
+import type { JsonObject } from '@lockstep/client/client';
+import {
+  CaptureTag,
+  Context,
+  Drop,
+  defaultOperators,
+  type Emitter,
+  evalToken,
+  ForTag,
+  Liquid,
+  type Operators,
+  type Template,
+  toValue,
+  toValueSync,
+  UndefinedVariableError,
+} from 'liquidjs';
+import type { TemplateFormat } from '../files/file-spec.ts';
+import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
+import { filters, toText } from './filters.ts';
+import { copiedLengthPerStep, missingValueSteps, processedLengthPerStep, templateStepsMax } from './limits.ts';
+import { parseTemplate } from './parse-template.ts';
+import { locateError, TemplateError } from './template-error.ts';
+
+/**
+ * Returns the content of a file.
+ *
+ * @param sources - The fields of each source, in the order of `sourceNames`.
+ * @throws {TemplateError} If a value is missing or malformed, or the template exceeds a limit.
+ */
+export function renderTemplate({ text, sourceNames }: TemplateFormat, sources: readonly JsonObject[]): Buffer {
+  const budget = new Budget();
+  const engine = createEngine(budget);
+  const nodes = parseTemplate(text, sourceNames, engine);
+  const variables = sourceNames && Object.fromEntries(sourceNames.map((name, index) => [name, sources[index]]));
+  const context = new StrictContext(variables ?? sources[0] ?? {}, engine, budget);
+  try {
+    return renderNodes(nodes, engine, context);
+  } catch (error) {
+    const isMissing = error instanceof UndefinedVariableError;
+    throw locateError(error, isMissing ? explainMissingValue(error, context, sources) : 'a value has the wrong type');
+  }
+}
+
+/** The steps that one rendering has taken. */
+class Budget {
+  #steps = 0;
+
+  spend(steps: number): void {
+    this.#steps += steps;
+    if (this.#steps > templateStepsMax)
+      throw new TemplateError(`rendering takes more than ${templateStepsMax} steps; use fewer loops or smaller values`);
+  }
+
+  /** Spends the steps of an operation that reads all of `values`. */
+  spendOn(values: readonly unknown[], lengthPerStep: number): void {
+    for (const value of values) {
+      if (typeof value === 'string' || Buffer.isBuffer(value)) this.spend(1 + value.length / lengthPerStep);
+      // Serializing an object takes far longer than copying its text.
+      else this.spend(1 + JSON.stringify(toValue(value) ?? null).length / 4);
+    }
+  }
+}
+
+function createEngine(budget: Budget): Liquid {
+  const operators: Operators = {};
+  for (const [name, operate] of Object.entries(defaultOperators)) {
+    const isLogical = ['and', 'or', 'not'].includes(name);
+    operators[name] = (left: unknown, right: Context, context: Context) => {
+      budget.spendOn(isLogical ? [''] : [left, right], processedLengthPerStep);
+      return operate(left, right, context);
+    };
+  }
+  // With `templates`, the engine has no access to the file system.
+  const engine = new Liquid({ strictVariables: true, lenientIf: true, operators, templates: {} });
+  engine.registerTag('for', CountedForTag);
+  engine.registerTag('capture', CountedCaptureTag);
+  for (const [name, filter] of filters)
+    engine.registerFilter(name, (value: unknown, argument: unknown) => {
+      budget.spendOn([value], processedLengthPerStep);
+      const result = filter(value, argument);
+      budget.spendOn([result], processedLengthPerStep);
+      return result;
+    });
+  return engine;
+}
+
+/** The engine's own emitter writes nothing for a missing value, and cannot write bytes. */
+function renderNodes(nodes: Template[], engine: Liquid, context: StrictContext): Buffer {
+  const chunks: Buffer[] = [];
+  let byteCount = 0;
+  const write = (value: unknown): void => {
+    context.budget.spendOn([value], copiedLengthPerStep);
+    const chunk = Buffer.isBuffer(value) ? value : Buffer.from(toText(value));
+    byteCount += chunk.length;
+    if (byteCount > filesBytesMax) throw new TemplateError(`the template yields more than ${filesBytesMax} bytes`);
+    chunks.push(chunk);
+  };
+  toValueSync(engine.renderer.renderTemplates(nodes, context, { write, buffer: '' }));
+  return Buffer.concat(chunks);
+}
+
+const loopProperties: readonly unknown[] = ['index', 'index0', 'first', 'last', 'length'];
+
+/** Treats `null` as missing, and gives a secret no properties but its fields. Liquid would answer `size` with a count. */
+class StrictContext extends Context {
+  readonly budget: Budget;
+  /** The value in which a lookup last found nothing. */
+  missedIn: unknown;
+
+  constructor(variables: JsonObject, engine: Liquid, budget: Budget) {
+    super(variables, engine.options, { sync: true, globals: variables }, { liquid: engine });
+    this.budget = budget;
+  }
+
+  override readProperty(owner: object, key: PropertyKey | Drop): unknown {
+    this.budget.spendOn([key], copiedLengthPerStep);
+    const value = typeof key === 'string' || typeof key === 'number' ? this.#find(owner, key) : undefined;
+    if (value !== undefined && value !== null) return value;
+    this.budget.spend(missingValueSteps);
+    this.missedIn = owner;
+    return undefined;
+  }
+
+  #find(owner: unknown, key: string | number): unknown {
+    if (typeof owner !== 'object' || owner === null) return undefined;
+    if (Array.isArray(owner) || (owner instanceof Drop && loopProperties.includes(key)))
+      return super.readProperty(owner, key);
+    return Object.getOwnPropertyDescriptor(owner, key)?.value;
+  }
+}
+
+class CountedForTag extends ForTag {
+  /** The length of the loop's text, which bounds the work of an iteration that is not counted elsewhere. */
+  readonly #length: number;
+
+  constructor(...parameters: ConstructorParameters<typeof ForTag>) {
+    super(...parameters);
+    const [token, remaining] = parameters;
+    this.#length = (remaining[0]?.begin ?? token.input.length) - token.begin;
+  }
+
+  override *render(context: StrictContext, emitter: Emitter): ReturnType<ForTag['render']> {
+    const collection: unknown = yield evalToken(this.collection, context);
+    if (
+      typeof collection !== 'object' ||
+      collection === null ||
+      collection instanceof Drop ||
+      Buffer.isBuffer(collection)
+    )
+      throw new TemplateError('a loop needs a secret, a folder, an object or a list');
+    context.budget.spend(((Object.keys(collection).length + 1) * this.#length) / processedLengthPerStep);
+    yield* super.render(context, emitter);
+  }
+}
+
+class CountedCaptureTag extends CaptureTag {
+  override *render(context: StrictContext): ReturnType<CaptureTag['render']> {
+    const bytes = renderNodes(this.templates, this.liquid, context);
+    yield Reflect.set(context.bottom(), this.variable, isUtf8(bytes) ? bytes.toString() : bytes);
+  }
+}
+
+/** Names only a source's fields, or a folder's secrets. Other keys, and the value of `b` in `a[b]`, may be secret. */
+function explainMissingValue(
+  { token }: UndefinedVariableError,
+  { missedIn }: StrictContext,
+  sources: readonly JsonObject[],
+): string {
+  const problem = `${token.getText().slice(0, fieldListLengthMax)} is missing`;
+  for (const source of typeof missedIn === 'object' ? sources : []) {
+    const names = Object.keys(source).filter((name) => source === missedIn || source[name] === missedIn);
+    const list = JSON.stringify(names);
+    if (names.length > 0 && list.length <= fieldListLengthMax)
+      return source === missedIn ? `${problem}; the secret has ${list}` : `${problem} in ${list.slice(1, -1)}`;
+  }
+  return problem;
+}
