@@ -63,6 +63,7 @@ test.each<[JsonObject, string]>([
   [{ dns_names: '*.example.org' }, 'not a hostname'],
   [{ ttl: '17h' }, 'ttl must be at most 57600s'],
   [{ jwt_ttl: '17h' }, 'jwt_ttl must be at most 57600s'],
+  [{ jwt_ttl: null }, 'must not be null'],
 ])('refuses the role %j', async (role, message) => {
   const mount = await openMount();
   await expect(mount.request('write', 'role/web', role)).rejects.toThrow(message);

@@ -46,7 +46,9 @@ export const roleFields = {
     }),
   ),
   ttl: durationField({ description: 'Lifetime of the SVIDs', creationDefault: { value: defaultTtlSeconds } }),
-  jwt_ttl: durationField({ description: 'Lifetime of the JWT-SVIDs, if it should differ from ttl; 0 uses ttl' }),
+  jwt_ttl: refuseNull(
+    durationField({ description: 'Lifetime of the JWT-SVIDs, if it should differ from ttl; 0 uses ttl' }),
+  ),
   use_jti_claim: booleanField({ description: 'Give each JWT-SVID a unique jti claim' }),
   dns_names: refuseNull(
     listField({ description: 'DNS names of the X.509-SVIDs; may have placeholders', max: dnsNamesMax }),
