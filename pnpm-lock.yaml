@@ -291,6 +291,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509

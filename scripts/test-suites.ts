@@ -52,8 +52,10 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   'test/integration/node/acme-clients.external.test.ts': isRoot ? 0 : 2,
   // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
   'test/kubelet/csi-driver.test.ts': 18,
+  // Acting as other users requires root.
+  'test/integration/agent/api-proxy.external.test.ts': isRoot ? 0 : 30,
   // Mounting a file system requires root.
-  'test/integration/agent/pod-volume.external.test.ts': isRoot ? 0 : 5,
+  'test/integration/agent/pod-volume.external.test.ts': isRoot ? 0 : 6,
   'test/integration/audit/trail-under-load.external.test.ts': isRoot ? 0 : 1,
 };
 

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
@@ -23,7 +24,8 @@ test('every command of docs/delivery/agent.md does what the page says', async ()
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
-  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/delivery/agent.md'), 'utf8'));
+  const page = readFileSync(join(repositoryRoot, 'docs/delivery/agent.md'), 'utf8');
+  const script = extractShellScript(page).replaceAll('8100', String((await reservePorts()).http));
   const shell = spawn('bash', ['-c', `trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n${script}`], {
     cwd: folder,
     env,

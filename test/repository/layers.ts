@@ -79,6 +79,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/duration',
     'contract/secret',
     'contract/wire',
+    'net/list-verb',
     'x509/der',
     'x509/general-names',
     'x509/hostile-keys.fixture',

@@ -153,7 +153,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
-    path: 'packages/server/src/listeners/http/list-verb.ts',
+    path: 'packages/net/src/list-verb.ts',
     because: 'a Node stream must extend Duplex',
   },
   {

@@ -4,6 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
 import { EpochTracker } from './epoch-tracker.ts';
 import { openHttpClient, buildRequestTarget } from './http-client.ts';
+import { openHttpRelay } from './http-relay.ts';
 
 type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
 const opened: { close: () => void }[] = [];
@@ -265,4 +266,28 @@ test('reconnects if a load balancer has routed its connection to an earlier epoc
   });
   const client = createClient([balancer], { epochs: new EpochTracker({ saved: 'c:1' }), attemptsMax: 2 });
   expect(await client.request('read', 'a')).toMatchObject({ kind: 'applied' });
+});
+
+test('relays a write whose response is lost again only with an idempotency key, and then keeps its outcome unknown', async () => {
+  let count = 0;
+  const refuse = json(400, { errors: ['exists'] });
+  const address = await startServer((request, response, body) =>
+    count++ < 2 ? void request.socket.destroy() : refuse(request, response, body),
+  );
+  const relay = openHttpRelay({ addresses: [address] });
+  opened.push(relay);
+  const request = { method: 'PUT', target: '/v1/a', headers: {}, body: '{}' };
+  expect([await relay.send(request, {}), count]).toMatchObject([{ kind: 'unknown' }, 1]);
+  expect([await relay.send(request, { idempotencyKey: 'a' }), count]).toMatchObject([{ kind: 'unknown' }, 3]);
+  expect(await relay.send(request, {})).toMatchObject({ kind: 'response', status: 400 });
+});
+
+test("relays a request past a sealed node, in the client's namespace unless it names another", async () => {
+  const sealed = await startServer(json(503, { errors: ['sealed'] }, { 'X-Lockstep-Error': 'sealed' }));
+  const open = await startServer((request, response) => response.end(request.headers['x-vault-namespace']));
+  const relay = openHttpRelay({ addresses: [sealed, open], namespace: 'shop' });
+  opened.push(relay);
+  const request = { method: 'PUT', target: '/v1/a', headers: {}, body: '{}' };
+  expect(await relay.send(request, {})).toMatchObject({ body: Buffer.from('shop') });
+  expect(await relay.send(request, { namespace: 'shop/a' })).toMatchObject({ body: Buffer.from('shop/a') });
 });

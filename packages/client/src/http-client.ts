@@ -54,30 +54,14 @@ export interface HttpClientOptions extends ClientOptions {
  */
 export function openHttpClient(options: HttpClientOptions): Client {
   const attempts = new RequestRetrier(options);
-  const tls = loadTlsSettings(options);
-  const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
-  const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
-  const send = async <Data>(
+  const transport = openHttpTransport(options);
+  const send = <Data>(
     request: RequestParams,
     attemptContext: RequestAttemptParams,
-  ): Promise<RequestAttemptResult<Data>> => {
-    const node = nodes[attemptContext.address];
-    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
-    const isConnected = Object.keys(node.agent.freeSockets).length > 0;
-    const exchange = (): Promise<HttpRequestResult> => {
-      // The nodes may have moved to another CA since the last connection.
-      if (!isConnected) setTrustedCa(node, reloadCaPem(options));
-      return sendHttpRequest(node, buildHttpRequest(request, attemptContext));
-    };
-    // An overloaded node refuses new connections, but serves the established ones.
-    const backoff = isConnected ? undefined : backoffs[attemptContext.address];
-    const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
-    const result = parseResponse<Data>(response, node, request);
-    if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;
-    // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
-    for (const socket of Object.values(node.agent.freeSockets).flat()) socket?.destroy();
-    return discardStaleResult(result, node.address.text);
-  };
+  ): Promise<RequestAttemptResult<Data>> =>
+    transport.send(buildHttpRequest(request, attemptContext), attemptContext, (response, node) =>
+      parseResponse<Data>(response, node, request.path),
+    );
   return {
     request: (operation, path, data, requestOptions = {}) =>
       attempts.run(operation, requestOptions, (attemptContext) =>
@@ -87,6 +71,45 @@ export function openHttpClient(options: HttpClientOptions): Client {
       attempts.run('write', requestOptions, (attemptContext) =>
         send<IssuedCertificate>({ operation: 'write', path: `${mount}/issue/${role}`, data: fields }, attemptContext),
       ),
+    close: transport.close,
+  };
+}
+
+/** The connections to all nodes. */
+export interface HttpTransport {
+  /** Makes one attempt. It returns the result of `parseResult`, unless the node is in an earlier epoch. */
+  readonly send: <Data>(
+    request: HttpRequest,
+    attemptContext: RequestAttemptParams,
+    parseResult: (result: HttpRequestResult, node: HttpNodeConnectionPool) => RequestAttemptResult<Data>,
+  ) => Promise<RequestAttemptResult<Data>>;
+  readonly close: () => void;
+}
+
+export function openHttpTransport(options: HttpClientOptions): HttpTransport {
+  const tls = loadTlsSettings(options);
+  const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
+  const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
+  const send: HttpTransport['send'] = async (request, attemptContext, parseResult) => {
+    const node = nodes[attemptContext.address];
+    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
+    const isConnected = Object.keys(node.agent.freeSockets).length > 0;
+    const exchange = (): Promise<HttpRequestResult> => {
+      // The nodes may have moved to another CA since the last connection.
+      if (!isConnected) setTrustedCa(node, reloadCaPem(options));
+      return sendHttpRequest(node, request);
+    };
+    // An overloaded node refuses new connections, but serves the established ones.
+    const backoff = isConnected ? undefined : backoffs[attemptContext.address];
+    const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
+    const result = parseResult(response, node);
+    if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;
+    // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
+    for (const socket of Object.values(node.agent.freeSockets).flat()) socket?.destroy();
+    return discardStaleResult(result, node.address.text);
+  };
+  return {
+    send,
     close: () => {
       for (const { agent } of nodes) agent.destroy();
     },
@@ -116,15 +139,8 @@ const methods: { readonly [O in Operation]: string } = {
 
 function buildHttpRequest({ operation, path, data }: RequestParams, attemptContext: RequestAttemptParams): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
-  const headers: { [name: string]: string } = {
-    'X-Vault-Request': 'true',
-    'X-Lockstep-Timeout': formatTimeout(attemptContext.timeoutMs),
-  };
-  if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token.trim();
-  if (attemptContext.namespace !== '') headers['X-Vault-Namespace'] = attemptContext.namespace;
-  if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
-  if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
-  if (attemptContext.epochs.text !== '') headers[epochHeader] = attemptContext.epochs.text;
+  const headers = buildAttemptHeaders(attemptContext);
+  headers['X-Vault-Request'] = 'true';
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';
   return {
     method: methods[operation],
@@ -134,6 +150,18 @@ function buildHttpRequest({ operation, path, data }: RequestParams, attemptConte
     timeoutMs: attemptContext.timeoutMs,
     signal: attemptContext.signal,
   };
+}
+
+export function buildAttemptHeaders(attemptContext: RequestAttemptParams): { [name: string]: string } {
+  const headers: { [name: string]: string } = {
+    'X-Lockstep-Timeout': formatTimeout(attemptContext.timeoutMs),
+  };
+  if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token.trim();
+  if (attemptContext.namespace !== '') headers['X-Vault-Namespace'] = attemptContext.namespace;
+  if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
+  if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
+  if (attemptContext.epochs.text !== '') headers[epochHeader] = attemptContext.epochs.text;
+  return headers;
 }
 
 /** Returns the query parameter that turns a GET into a list or a recursive scan. */
@@ -165,10 +193,10 @@ function formatTimeout(ms: number): string {
 }
 
 /** Parses a response in Vault's format. */
-function parseResponse<Data>(
+export function parseResponse<Data>(
   result: HttpRequestResult,
   { address }: HttpNodeConnectionPool,
-  { path }: RequestParams,
+  path: string,
 ): RequestAttemptResult<Data> {
   if (result.kind === 'not-sent') return result;
   if (result.kind === 'lost') return { kind: 'unknown', message: result.message };

@@ -58,7 +58,7 @@ export interface HttpRequest {
   /** Percent-encoded request target, including the `/v1/` prefix. */
   readonly target: string;
   readonly headers: { readonly [name: string]: string };
-  readonly body: string | undefined;
+  readonly body: string | Uint8Array | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }

@@ -5,8 +5,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { buildLoginFields } from '../login/login-methods.ts';
 import { type AgentConfig, agentKeys, readAgentConfig } from './agent-config.ts';
 import { fileKeys } from './parse-files.ts';
-import { spiffeKeys, workloadKeys } from './parse-workloads.ts';
 import { loginKeys } from './parse-login.ts';
+import { apiProxyKeys, spiffeKeys, workloadKeys } from './parse-workloads.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-agent-config-'));
 const file = join(folder, 'agent.yaml');
@@ -60,6 +60,14 @@ describe('readAgentConfig', () => {
     [workload('spiffe:'), '4: workloads.a.spiffe must be a path'],
     [workload('spiffe: hosts'), "4: workloads.a.spiffe must be a role's path"],
     [workload('token: true'), '4: workloads.a.token needs spiffe'],
+    [workload('api_proxy: true'), '4: workloads.a.api_proxy needs spiffe'],
+    [workload('spiffe: s/role/r\napi_proxy: { port: 0.0.0.0:80 }'), '5: workloads.a.api_proxy.port must be a port'],
+    [workload('spiffe: s/role/r\napi_proxy: { port: 65536 }'), '5: workloads.a.api_proxy.port must be a port'],
+    [workload('spiffe: s/role/r\napi_proxy: { port: 80 }\ngroup: 0'), '5: workloads.a.api_proxy.port needs user'],
+    [
+      `${login}workloads:\n  a: { spiffe: s/role/r, api_proxy: { port: 80 } }\n  b: { spiffe: s/role/r, api_proxy: { port: 80 } }`,
+      '4: workloads.b.api_proxy.port is also the port of a',
+    ],
     [workload('reload: systemctl reload a'), '4: workloads.a.reload must be a list'],
     [workload('reload: [./reload.sh]'), '4: workloads.a.reload.0 must be an absolute path'],
     [workload('user: no-such-user'), '4: workloads.a.user is not a user of this machine'],
@@ -131,7 +139,14 @@ describe('readAgentConfig', () => {
 
 it('the reference describes every key, and has a valid example', () => {
   const page = readFileSync(join(import.meta.dirname, '../../../../docs/delivery/agent-configuration.md'), 'utf8');
-  const keys = [...agentKeys, ...Object.entries(loginKeys).flat(2), ...workloadKeys, ...spiffeKeys, ...fileKeys];
+  const keys = [
+    ...agentKeys,
+    ...Object.entries(loginKeys).flat(2),
+    ...workloadKeys,
+    ...spiffeKeys,
+    ...apiProxyKeys,
+    ...fileKeys,
+  ];
   expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
   expect(parse(/```yaml\n(.*?)```/s.exec(page)![1]!).workloads).not.toEqual([]);
 });

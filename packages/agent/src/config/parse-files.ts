@@ -37,9 +37,10 @@ interface FilesOptions {
  * @throws {ConfigError}
  */
 export function parseFiles(files: Setting, workload: FilesOptions): readonly FileSpec[] {
-  const { socket, token, svidChain, svidKey, bundle } = builtInNames;
+  const { socket, apiSocket, token, svidChain, svidKey, bundle } = builtInNames;
   const reserved: readonly string[] = [
     socket,
+    apiSocket,
     ...(workload.hasTokenFile ? [token] : []),
     ...(workload.hasSpiffe ? [svidChain, svidKey, bundle] : []),
   ];

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import { workloadsPerAgentMax } from '../limits.ts';
-import type { SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
+import type { ApiProxySpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
 import { parseFiles } from './parse-files.ts';
 import type { Setting } from './setting.ts';
 
@@ -10,6 +10,7 @@ export const workloadKeys: readonly string[] = [
   'group',
   'spiffe',
   'token',
+  'api_proxy',
   'files',
   'reload',
   'revocation_delay',
@@ -24,6 +25,8 @@ export const spiffeKeys: readonly string[] = [
   'login_audience',
 ];
 
+export const apiProxyKeys: readonly string[] = ['port', 'force_token'];
+
 /** Time limit for the lookup of a user or group, which may ask a directory server. */
 const lookupTimeoutMs = 10_000;
 
@@ -37,8 +40,18 @@ export function parseWorkloads(workloads: Setting, templateDirectory: string): r
   const entries = workloads.asEntries();
   if (entries.length > workloadsPerAgentMax) workloads.fail(`must have at most ${workloadsPerAgentMax} workloads`);
   const namesByGroup = new Map<number, string>();
+  const namesByPort = new Map<number, string>();
   return entries.map(([name, workload]) => {
     const spec = parseWorkload(name, workload.allowKeys(workloadKeys), templateDirectory);
+    const port = spec.apiProxy?.loopback?.port;
+    if (port !== undefined) {
+      if (namesByPort.has(port))
+        workload
+          .get('api_proxy')
+          .get('port')
+          .fail(`is also the port of ${namesByPort.get(port)}`);
+      namesByPort.set(port, name);
+    }
     if (spec.access.kind !== 'group') return spec;
     const other = namesByGroup.get(spec.access.groupId);
     if (other !== undefined)
@@ -63,10 +76,32 @@ function parseWorkload(name: string, workload: Setting, templateDirectory: strin
     spiffe: spiffe && parseSpiffe(spiffe, name),
     files: files === undefined ? [] : parseFiles(files, { hasSpiffe, hasTokenFile, templateDirectory }),
     hasTokenFile,
+    apiProxy: parseApiProxy(workload),
     reload: reload && parseReload(reload),
     revocationDelayMs: delay && delay.asSeconds(0) * 1_000,
   };
   return hasSpiffe || spec.files.length > 0 ? spec : workload.fail('needs spiffe or files');
+}
+
+function parseApiProxy(workload: Setting): ApiProxySpec | undefined {
+  const proxy = workload.get('api_proxy').optional;
+  if (proxy === undefined || (!proxy.isMapping && !proxy.asBoolean())) return undefined;
+  if (workload.get('spiffe').optional === undefined)
+    proxy.fail("needs spiffe; the agent never uses the host's token for a workload's requests");
+  if (!proxy.isMapping) return { forcesToken: false };
+  const [port, force] = [proxy.allowKeys(apiProxyKeys).get('port').optional, proxy.get('force_token').optional];
+  return { forcesToken: force?.asBoolean() ?? false, loopback: port && parseLoopback(port, workload) };
+}
+
+function parseLoopback(setting: Setting, workload: Setting): ApiProxySpec['loopback'] {
+  const rule = 'a port from 1 to 65535';
+  const port = Number(setting.asText(/^[1-9]\d*$/, rule));
+  if (port > 65_535) setting.fail(`must be ${rule}`);
+  if (process.platform !== 'linux') setting.fail('needs Linux, which tells the user of a connection; use the socket');
+  if (workload.get('group').optional !== undefined)
+    setting.fail('needs user instead of group, because the port serves one Unix user');
+  const user = workload.get('user').optional;
+  return { port, userId: Number(user === undefined ? process.geteuid?.() : lookUpUser(user)[2]) };
 }
 
 function parseReload(reload: Setting): readonly string[] {
@@ -110,13 +145,15 @@ function parseAccess(workload: Setting): DirectoryAccess {
     return { kind: 'group', groupId: Number(id) };
   }
   if (user === undefined) return { kind: 'agent' };
-  const [name, , , groupId = ''] =
-    lookUp('passwd', parseAccountName(user)) ?? user.fail('is not a user of this machine');
+  const [name, , , groupId = ''] = lookUpUser(user);
   // A primary group such as `users` or `nogroup` would give the workload's identity to other users.
   if (lookUp('group', groupId)?.[0] !== name)
     user.fail(`has the primary group ${groupId}, which has another name and may be shared; set group instead`);
   return { kind: 'group', groupId: Number(groupId) };
 }
+
+const lookUpUser = (user: Setting): readonly string[] =>
+  lookUp('passwd', parseAccountName(user)) ?? user.fail('is not a user of this machine');
 
 const parseAccountName = (setting: Setting): string => setting.asText(/^\w[\w.@$ -]*$/, 'a name or a number');
 

@@ -14,12 +14,12 @@ import {
 } from './limits.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 
-export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> {
+export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile' | 'apiProxy'> {
   /** The role of the Kubernetes auth method. */
   readonly role: string;
 }
 
-const attributeNames = ['role', 'files', 'spiffe', 'federation', 'token'];
+const attributeNames = ['role', 'files', 'spiffe', 'federation', 'token', 'api_proxy'];
 
 /** @throws {StatusError} INVALID_ARGUMENT, naming the attribute. */
 export function parseVolumeAttributes(
@@ -38,6 +38,7 @@ export function parseVolumeAttributes(
       spiffe: path = defaults.spiffe ?? '',
       federation = 'false',
       token = 'true',
+      api_proxy: proxy = 'false',
     } = attributes;
     if (role === '') throw new ConfigError('role is required');
     for (const [name, value] of Object.entries(attributes)) {
@@ -52,8 +53,11 @@ export function parseVolumeAttributes(
     const certificates = specs.flatMap(({ sources }) => sources.filter(({ kind }) => kind === 'certificate'));
     if (new Set(certificates.map(getSourceKey)).size > certificatesPerVolumeMax)
       throw new ConfigError(`files must request at most ${certificatesPerVolumeMax} different certificates`);
-    if (spiffe === undefined && specs.length === 0 && !hasTokenFile) throw new ConfigError('the volume would be empty');
-    return { role, spiffe, files: specs, hasTokenFile };
+    // A port would be in the driver's network, and not in the pod's.
+    const apiProxy = parseBoolean('api_proxy', proxy) ? { forcesToken: false } : undefined;
+    if ((spiffe ?? apiProxy) === undefined && specs.length === 0 && !hasTokenFile)
+      throw new ConfigError('the volume would be empty');
+    return { role, spiffe, files: specs, hasTokenFile, apiProxy };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new StatusError(status.INVALID_ARGUMENT, `volumeAttributes: ${error.message}`);

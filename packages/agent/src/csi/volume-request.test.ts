@@ -132,6 +132,7 @@ describe('volume attributes', () => {
     [{ spiffe: '../auth/role/a' }, "spiffe must be a role's path"],
     [{ spiffe: '', federation: 'true' }, 'federation needs spiffe'],
     [{ spiffe: '', token: 'false' }, 'would be empty'],
+    [{ api_proxy: '{ port: 8100 }' }, 'api_proxy must be'],
     [{ token: '' }, 'token must be'],
     [{ files: 'a: { from: apps/a, format: json }\nb: { from: apps/a, address: b }' }, 'files:2: b.address is unknown'],
     [{ files: 'a: { from: apps/a, template_file: /etc/passwd }' }, 'a.template_file is not available to a pod'],

@@ -47,6 +47,7 @@ export interface TemplateFormat {
 /** The entries that the agent itself creates in a workload's directory. */
 export const builtInNames = {
   socket: 'socket',
+  apiSocket: 'api.sock',
   token: 'token',
   svidChain: 'svid.pem',
   svidKey: 'svid.key',

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { Client } from '@lockstep/client/client';
 import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
+import { SocketTable } from '../api-proxy/socket-table.ts';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
@@ -39,6 +40,7 @@ export interface AgentContext extends AgentContextOptions {
   readonly hostName: string;
   readonly changes: ChangeFeeds;
   readonly reports: BundleReports;
+  readonly socketTable: SocketTable;
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
@@ -57,5 +59,6 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),
+    socketTable: new SocketTable(),
   };
 }

@@ -125,6 +125,11 @@ export class WorkloadCredentials {
     return { fields: buildCertificateFields(current), expiresMs, version };
   }
 
+  /** Returns the workload's own session, if it has one. It never returns the host's. */
+  getOwnSession(): HostSession | undefined {
+    return this.#sessions.owner === 'workload' ? this.#sessions.own.client : undefined;
+  }
+
   getSpiffeIdentity(): SpiffeIdentity | undefined {
     const { certificate, bundle } = this.#certificates.get('svid')?.current ?? {};
     if (certificate?.spiffeId === undefined || bundle?.spiffe === undefined) return undefined;
@@ -249,8 +254,9 @@ export class WorkloadCredentials {
   }
 }
 
-function planLogin({ login, spiffe, files, hasTokenFile }: WorkloadOptions): LoginPlan {
-  const needsToken = hasTokenFile || files.some(({ sources }) => sources.some(({ kind }) => kind !== 'svid'));
+function planLogin({ login, spiffe, files, hasTokenFile, apiProxy }: WorkloadOptions): LoginPlan {
+  const needsToken =
+    hasTokenFile || apiProxy !== undefined || files.some(({ sources }) => sources.some(({ kind }) => kind !== 'svid'));
   if (login.kind === 'own' || spiffe === undefined || !needsToken) return login;
   const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
   // A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections.

@@ -17,10 +17,19 @@ export interface WorkloadSpec {
   readonly files: readonly FileSpec[];
   /** Whether the directory has the file `token`. The host's token is never written. */
   readonly hasTokenFile: boolean;
+  readonly apiProxy?: ApiProxySpec | undefined;
   /** A program and its arguments, run after each change of the files until it succeeds. */
   readonly reload?: readonly string[] | undefined;
   /** Time between the delivery of new credentials and the revocation of those that they replace. */
   readonly revocationDelayMs?: number | undefined;
+}
+
+/** A listener in the workload's directory that adds the workload's token to API requests. */
+export interface ApiProxySpec {
+  /** Whether a client's own token is replaced with the workload's. */
+  readonly forcesToken: boolean;
+  /** A port of 127.0.0.1 that also serves one Unix user. */
+  readonly loopback?: { readonly port: number; readonly userId: number } | undefined;
 }
 
 export interface SpiffeSpec {
@@ -98,7 +107,7 @@ export interface FileStatus {
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
-  /** `svid`, `token`, `socket`, `directory`, `reload`, `revocation`, or the name of a file. */
+  /** `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
   readonly name: string;
   /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;

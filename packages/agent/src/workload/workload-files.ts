@@ -18,14 +18,20 @@ export interface WorkloadFile {
  *
  * @throws {TypeError} If the options contradict each other. The configuration parser reports these cases first.
  */
-export function listWorkloadFiles({ spiffe, files, hasTokenFile, login }: WorkloadOptions): readonly WorkloadFile[] {
+export function listWorkloadFiles({
+  spiffe,
+  files,
+  hasTokenFile,
+  apiProxy,
+  login,
+}: WorkloadOptions): readonly WorkloadFile[] {
   const field = (name: string, kind: 'svid' | 'token', from: string): WorkloadFile => ({
     name,
     sources: [{ kind }],
     format: { kind: 'field', field: from },
   });
-  const { svidChain, svidKey, bundle, token, socket } = builtInNames;
-  if (spiffe === undefined && hasTokenFile && login.kind === 'host')
+  const { svidChain, svidKey, bundle, token, socket, apiSocket } = builtInNames;
+  if (spiffe === undefined && (hasTokenFile || apiProxy !== undefined) && login.kind === 'host')
     throw new TypeError("a workload without spiffe has no token of its own, and never receives the host's");
   if (spiffe === undefined && files.some(({ sources }) => sources.some(({ kind }) => kind === 'svid')))
     throw new TypeError('a file from svid needs spiffe');
@@ -39,7 +45,7 @@ export function listWorkloadFiles({ spiffe, files, hasTokenFile, login }: Worklo
     ...(hasTokenFile ? [field(token, 'token', 'token')] : []),
     ...files,
   ];
-  if (new Set([socket, ...all.map(({ name }) => name)]).size <= all.length)
+  if (new Set([socket, apiSocket, ...all.map(({ name }) => name)]).size < all.length + 2)
     throw new TypeError('two files have the same name');
   return all;
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { ApiProxy } from '../api-proxy/api-proxy.ts';
 import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { prepareWorkloadDirectory, removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import { builtInNames } from '../files/file-spec.ts';
@@ -46,9 +47,10 @@ class RunningWorkload implements Workload {
   readonly #credentials: WorkloadCredentials;
   readonly #renderer: FileRenderer;
   readonly #delivered: DeliveredFiles;
+  readonly #apiProxy: ApiProxy | undefined;
   readonly #runStep: RunStep;
   readonly #health = new Map<string, ItemHealth>();
-  readonly #loops: { readonly [name in 'directory' | 'reload' | 'socket']: RefreshLoop | undefined };
+  readonly #loops: { readonly [name in 'directory' | 'reload' | 'socket' | 'apiProxy']: RefreshLoop | undefined };
   readonly #startedMs = performance.now();
   #setReady: () => void = () => undefined;
   #socket: WorkloadSocket | undefined;
@@ -77,11 +79,15 @@ class RunningWorkload implements Workload {
         this.#loops.directory?.wake(deliveryDelayMs);
       },
     });
-    const { spiffe } = options;
+    const { spiffe, apiProxy, directory } = options;
+    const session = this.#credentials.getOwnSession();
+    const proxy = apiProxy && session && new ApiProxy(context, { ...apiProxy, directory, session });
+    this.#apiProxy = proxy;
     this.#loops = {
       directory: this.#getHealth('directory').startLoop('write the files', (signal) => this.#deliver(signal)),
       reload: this.#getHealth('reload').startLoop('reload the workload', (signal) => this.#reload(signal)),
       socket: spiffe && this.#getHealth('socket').startLoop('open the socket', () => this.#keepSocket(spiffe)),
+      apiProxy: proxy && this.#getHealth('api_proxy').startLoop('open the API proxy', () => this.#keepApiProxy(proxy)),
     };
   }
 
@@ -99,12 +105,16 @@ class RunningWorkload implements Workload {
       ...(this.#health.has('token') ? [this.#describeItem('token', [{ kind: 'token' }], tokenExpiresMs)] : []),
       ...files.map((file) => this.#describeItem(file.name, file.sources, expiries.get(file.name))),
     ];
-    const tasks = ['directory', ...(spiffe ? ['socket'] : []), ...(reload ? ['reload'] : []), 'revocation'].map(
-      (task) => {
-        const { error, failures } = this.#getHealth(task);
-        return { name: task, expiresMs: undefined, error, failures };
-      },
-    );
+    const tasks = [
+      'directory',
+      ...(spiffe ? ['socket'] : []),
+      ...(this.#apiProxy ? ['api_proxy'] : []),
+      ...(reload ? ['reload'] : []),
+      'revocation',
+    ].map((task) => {
+      const { error, failures } = this.#getHealth(task);
+      return { name: task, expiresMs: undefined, error, failures };
+    });
     const awaitsReload = this.#context.now() < this.#firstReloadDeadlineMs;
     const isReady = this.#isDelivered() && !awaitsReload && delivered.every(({ state }) => state === 'current');
     const spiffeId = this.#credentials.getSpiffeIdentity()?.spiffeId;
@@ -117,6 +127,7 @@ class RunningWorkload implements Workload {
     await this.#saveState().catch(this.#getHealth('directory').fail);
     await this.#socket?.close();
     this.#socket = undefined;
+    await this.#apiProxy?.close();
     // A pod does not return, and its report would make every rotation wait for a day.
     await this.#credentials.bundleHolder.close({ withdraw: revoke || login.kind === 'own' });
     if (!revoke) return;
@@ -195,11 +206,23 @@ class RunningWorkload implements Workload {
     return this.#context.refreshIntervalMs;
   }
 
+  async #keepApiProxy(proxy: ApiProxy): Promise<number> {
+    if (!proxy.isListening) {
+      prepareWorkloadDirectory(this.#options.directory, this.#options.access);
+      await proxy.listen();
+      if (this.#isDelivered()) this.#setReady();
+    }
+    return this.#context.refreshIntervalMs;
+  }
+
   #isDelivered(): boolean {
     const hasFiles = this.#delivery?.isComplete === true;
     const { spiffe, directory } = this.#options;
     const hasSocket = this.#socket !== undefined && existsSync(join(directory, builtInNames.socket));
-    return hasFiles && (spiffe === undefined || hasSocket);
+    const token = this.#credentials.getValue({ kind: 'token' });
+    const hasToken = token !== undefined && (token.expiresMs ?? Infinity) > this.#context.now();
+    const hasProxy = this.#apiProxy === undefined || (this.#apiProxy.isListening && hasToken);
+    return hasFiles && hasProxy && (spiffe === undefined || hasSocket);
   }
 
   #buildState(): WorkloadState {

@@ -16,7 +16,7 @@ import { parseQuery } from '../query.ts';
 import { decodeRequestPath, parseRequestPath } from '../request-path.ts';
 import { getClientCertificateChain } from './client-chain.ts';
 import { parseConsoleSession } from './console-session.ts';
-import { getRequestMethod, getNetworkSocket } from './list-verb.ts';
+import { getRequestMethod, getNetworkSocket } from '@lockstep/net/list-verb';
 import { requestPathBytesMax } from '../../limits.ts';
 
 /** The parsed request line and headers. */

@@ -50,7 +50,7 @@ import {
   wrapSocketForCustomVerb,
   getNetworkSocket,
   notifyCustomVerbSocketOfRequest,
-} from './list-verb.ts';
+} from '@lockstep/net/list-verb';
 import { rejectConnection } from './refused-connection.ts';
 import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';
 

@@ -78,24 +78,27 @@ export function wrapSocketForCustomVerb(network: Socket, bytes: Buffer): CustomV
  */
 export class CustomVerbSocket extends Duplex {
   readonly network: Socket;
+  readonly #stream: Duplex;
   /** The start of a verb that is split across packets. */
   #partialVerb: Buffer | undefined;
   /** Whether the parser has received bytes of a request that it has not emitted yet. */
   #isStarting = false;
   #current: { readonly request: IncomingMessage; readonly response: ServerResponse } | undefined;
 
-  constructor(network: Socket, bytes: Buffer) {
+  /** @param stream - Carries the data of `network`, for example at a limited rate. */
+  constructor(network: Socket, bytes: Buffer, stream: Duplex = network) {
     super({ allowHalfOpen: true });
     this.network = network;
+    this.#stream = stream;
     // Ignore errors, because they have already closed the socket. This handler is needed because Node removes its own
     // after a CONNECT request.
     this.on('error', () => undefined);
     // Adding a 'data' listener has a needed side effect: Node's old HTTP parser stops reading directly from the
     // socket's native handle.
-    network.on('data', (chunk: Buffer) => this.#feed(chunk));
-    network.on('end', () => this.push(null));
-    network.on('error', (error) => this.destroy(error));
-    network.on('close', () => this.destroy());
+    stream.on('data', (chunk: Buffer) => this.#feed(chunk));
+    stream.on('end', () => this.push(null));
+    stream.on('error', (error) => this.destroy(error));
+    stream.on('close', () => this.destroy());
     network.on('timeout', () => this.emit('timeout'));
     this.#feed(bytes);
   }
@@ -125,23 +128,23 @@ export class CustomVerbSocket extends Duplex {
       }
       this.#isStarting = true;
     }
-    if (!this.push(bytes)) this.network.pause();
+    if (!this.push(bytes)) this.#stream.pause();
   }
 
   override _read(): void {
-    this.network.resume();
+    this.#stream.resume();
   }
 
   override _write(chunk: Buffer, encoding: BufferEncoding, done: (error?: Error | null) => void): void {
-    this.network.write(chunk, encoding, done);
+    this.#stream.write(chunk, encoding, done);
   }
 
   override _final(done: (error?: Error | null) => void): void {
-    this.network.end(done);
+    this.#stream.end(done);
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
-    this.network.destroy(error ?? undefined);
+    this.#stream.destroy(error ?? undefined);
     done(error);
   }
 

@@ -1,0 +1,49 @@
+import { type RequestAttemptResult, RequestRetrier } from './attempts.ts';
+import type { CallOptions, RefusedOutcome, UnknownOutcome } from './client.ts';
+import { buildAttemptHeaders, type HttpClientOptions, openHttpTransport, parseResponse } from './http-client.ts';
+import type { HttpRequest, HttpRequestResult } from './http-exchange.ts';
+
+export type RelayedResponse = Extract<HttpRequestResult, { readonly kind: 'response' }>;
+
+export interface HttpRelay {
+  /** Returns a node's response as it is, whatever its status, or else why there is none. */
+  readonly send: (
+    request: Pick<HttpRequest, 'method' | 'target' | 'headers' | 'body'>,
+    options: CallOptions,
+  ) => Promise<RelayedResponse | RefusedOutcome | UnknownOutcome>;
+  readonly close: () => void;
+}
+
+/**
+ * Sends another client's HTTP requests with the failover of `openHttpClient`. A write whose response is lost is repeated only if it has
+ * an idempotency key.
+ *
+ * @throws {TypeError} If `addresses` is empty or contains a malformed address.
+ */
+export function openHttpRelay(clientOptions: HttpClientOptions): HttpRelay {
+  const attempts = new RequestRetrier({ ...clientOptions, idempotencyKeys: 'none' });
+  const transport = openHttpTransport(clientOptions);
+  const send: HttpRelay['send'] = async (request, options) => {
+    const [path = ''] = request.target.slice('/v1/'.length).split('?', 1);
+    const operation = /^(GET|HEAD|LIST|SCAN)$/.test(request.method) ? 'read' : 'write';
+    let last: { readonly response: RelayedResponse; readonly result: RequestAttemptResult<unknown> } | undefined;
+    const outcome = await attempts.run(operation, options, async (attempt) => {
+      const { timeoutMs, signal } = attempt;
+      const headers = { ...request.headers, ...buildAttemptHeaders(attempt) };
+      const accepted = await transport.send({ ...request, headers, timeoutMs, signal }, attempt, (response, node) => {
+        if (response.kind !== 'response') return parseResponse(response, node, path);
+        // Only an error needs parsing, to decide on a retry.
+        const applied = { kind: 'applied', data: {}, address: node.address.text } as const;
+        last = { response, result: response.status < 400 ? applied : parseResponse(response, node, path) };
+        return last.result;
+      });
+      // The transport discards the response of a node in an earlier epoch.
+      if (accepted !== last?.result) last = undefined;
+      return accepted;
+    });
+    // A refusal does not show that an earlier attempt, whose response was lost, had no effect.
+    if (last !== undefined && (outcome.kind !== 'unknown' || last.result.kind === 'unknown')) return last.response;
+    return outcome.kind === 'applied' ? { kind: 'unknown', message: 'the response was lost' } : outcome;
+  };
+  return { send, close: transport.close };
+}
