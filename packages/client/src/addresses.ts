@@ -28,7 +28,11 @@ export function parseAddress(text: string, defaultPort: number): Address {
 
 /** Returns the CA certificate from `caPem`, or reads it from `caFile`. */
 export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
-  return options.caPem ?? (options.caFile === undefined ? undefined : readCaPath(options.caFile));
+  if (options.caPem !== undefined || options.caFile === undefined) return options.caPem;
+  const pem = readCaPath(options.caFile);
+  // With an empty text, Node.js would trust its built-in CAs.
+  if (pem === '') throw new Error(`${options.caFile} has no PEM certificate`);
+  return pem;
 }
 
 /** Reads a file, or the certificates of all files below a folder, as for Vault's `VAULT_CAPATH`. */
@@ -40,8 +44,6 @@ function readCaPath(path: string): string {
     .flatMap(
       (file) => readFileSync(file, 'utf8').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
     );
-  // With an empty text, Node.js would trust its built-in CAs.
-  if (certificates.length === 0) throw new Error(`${path} has no PEM certificate`);
   return [...new Set(certificates)].join('\n');
 }
 
@@ -50,7 +52,6 @@ export function reloadCaPem(options: ClientOptions): string | undefined {
   try {
     if (options.caFile !== undefined && statSync(options.caFile).isFIFO()) return undefined;
     const pem = loadCaPem(options);
-    // With an empty text, Node.js would trust the system's CAs.
     return pem?.includes('-----END ') === true ? pem : undefined;
   } catch {
     return undefined;

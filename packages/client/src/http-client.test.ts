@@ -291,3 +291,7 @@ test("relays a request past a sealed node, in the client's namespace unless it n
   expect(await relay.send(request, {})).toMatchObject({ body: Buffer.from('shop') });
   expect(await relay.send(request, { namespace: 'shop/a' })).toMatchObject({ body: Buffer.from('shop/a') });
 });
+
+test('refuses an empty CA file, with which Node.js would trust its built-in CAs', () => {
+  expect(() => createClient(['127.0.0.1:1'], { caFile: '/dev/null' })).toThrow('/dev/null has no PEM certificate');
+});
