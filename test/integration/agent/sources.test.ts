@@ -108,6 +108,15 @@ describe('a folder', () => {
   });
 });
 
+it('a lease has not ended only because the local clock was set forward', async () => {
+  let stepMs = 0;
+  const { source } = await open(cluster.admin, await cluster.createRole('stepped'), { now: () => Date.now() + stepMs });
+  stepMs = (source.expiresAtMs ?? 0) - Date.now() + 60_000;
+  expect(await source.hasLeaseEnded()).toBe(false);
+  await cluster.write(`sys/leases/revoke/${source.leaseId}`, { sync: true });
+  expect(await source.hasLeaseEnded()).toBe(true);
+});
+
 describe('a source without a lease', () => {
   it('reads both KV versions at a mount path with a slash', async () => {
     await cluster.write('sys/mounts/team/v1', { type: 'kv' });

@@ -125,11 +125,12 @@ export class RunSession {
   async #check(sources: ReadonlyMap<string, Source>): Promise<number> {
     const { restart, now, onEnd } = this.#options;
     // This throws during an outage.
-    const tokenProblem = await this.#checkToken(sources);
+    let reason = await this.#checkToken(sources);
     const doubtful = [...sources].filter(([path]) => this.#refusedPaths.has(path));
-    // A source corrects the expiry when it finds that the lease was revoked.
-    const [path] = doubtful.find(([, { expiresAtMs = Infinity }]) => expiresAtMs <= now()) ?? [];
-    const reason = tokenProblem ?? (path && `the lease from ${path} has expired or was revoked`);
+    // The source may replace its lease during the lookup.
+    for (const [path, source] of doubtful)
+      if (reason === undefined && (await source.hasLeaseEnded()) && this.#refusedPaths.has(path))
+        reason = `the lease from ${path} has expired or was revoked`;
     if (reason !== undefined) {
       void this.#checks?.stop();
       onEnd(reason);

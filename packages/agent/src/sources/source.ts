@@ -130,6 +130,16 @@ export class Source {
     return encodeSavedLeases({ path: this.#options.path, fields, lease, replaced: this.#replaced });
   }
 
+  /**
+   * Returns whether the lease has expired or was revoked. The local clock may have been set forward, so it decides alone
+   * only if the cluster denies the lookup.
+   */
+  async hasLeaseEnded(): Promise<boolean> {
+    if (this.#value.kind === 'unleased' || this.#value.lease.expiresAtMs > this.#options.now()) return false;
+    const { kind } = await lookUpLease(this.#client, this.#value.lease);
+    return kind !== 'valid' && kind !== 'unknown';
+  }
+
   /** Revokes the leases of earlier fields. Failures go to `onError`. */
   async revokeReplaced(): Promise<void> {
     const leases = this.#replaced;
