@@ -11,6 +11,9 @@ case " $* " in
 *) return 0 ;;
 esac
 
+# Bash inherits options in SHELLOPTS. A trace would print the encoded token, which no CI system masks.
+set +aefux
+
 # Some shells drop a variable with a name such as discovery.type, but Linux keeps the original environment.
 # The copy is split, because a variable can have at most 128 KiB.
 lockstep_encode() { base64 | tr -d '\n' | fold -w 100000; }

@@ -22,3 +22,11 @@ test.each([
     status,
   );
 });
+
+test('a shell that traces its commands does not print the environment that it records for run', () => {
+  const script = `. '${join(import.meta.dirname, '../../scripts/package/launch.sh')}'; printenv LOCKSTEP_LAUNCH_PART_0`;
+  const env = { PATH: '/usr/bin:/bin', LOCKSTEP_TOKEN: 'example' };
+  const { stdout, stderr } = spawnSync('sh', ['-xc', script, 'lockstep', 'run'], { env, encoding: 'utf8' });
+  expect(Buffer.from(stdout, 'base64').toString()).toContain('LOCKSTEP_TOKEN=example');
+  expect(stderr).not.toContain(stdout.trim());
+});
