@@ -42,6 +42,8 @@ async function openTunnel({ host, port, isPlain }: Address, proxy: URL, tls: Con
     agent: false,
     // As in Vault, the same CAs verify the proxy. The default name would be that of the Host header.
     ca: tls.ca,
+    // The default depends on NODE_TLS_REJECT_UNAUTHORIZED, which may be meant for the command of `run`.
+    rejectUnauthorized: true,
     servername: isIP(target.hostname ?? '') === 0 ? proxy.hostname : '',
   });
   let pending: { readonly destroy: (error?: Error) => void } = request.end();
