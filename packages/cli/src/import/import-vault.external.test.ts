@@ -273,7 +273,7 @@ test.each([
   { args: ['--mount', 'a', '--mount', 'b'], message: /--mount may be given only once/ },
   { args: ['--parallel', '0'], message: /--parallel must be from 1 to/ },
   { args: ['--from', 'not an address'], message: /address must be like/ },
-  { args: ['--secrets', '/nowhere'], message: /cannot read \/nowhere/ },
+  { args: ['--secrets', '/nowhere'], message: /cannot read the file \/nowhere \(ENOENT\)/ },
 ])('rejects $args with an explanation', async ({ args, message }) => {
   const from = args.includes('--from') ? [] : ['--from', 'http://127.0.0.1:1'];
   const { code, errors } = await runImport(...from, '--from-token-file', '-', ...args);
