@@ -32,6 +32,11 @@ export const tidyExceptions: readonly TidyException[] = [
   })),
   {
     rule: 'mocks',
+    path: 'packages/client/src/rotation/refresh-loop.test.ts',
+    because: 'simulates a suspend below the default timer, which reads the clocks of the process',
+  },
+  {
+    rule: 'mocks',
     path: 'test/integration/namespaces/deletion.slow.test.ts',
     because: 'injects a fault: every commit after the first fails, as if the leader had died',
   },
@@ -100,6 +105,11 @@ export const tidyExceptions: readonly TidyException[] = [
     rule: 'clock-and-chance',
     path: 'packages/client/src/rotation/managed-certificate.ts',
     because: 'a certificate expires at a wall-clock time',
+  },
+  {
+    rule: 'clock-and-chance',
+    path: 'packages/client/src/rotation/refresh-loop.ts',
+    because: 'the default timer compares both clocks to notice a suspend',
   },
   {
     rule: 'clock-and-chance',

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import type { JsonObject } from '@lockstep/client';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { reservePorts } from '../../support/cluster/ports.ts';
 import { Machine, startAgentCluster } from './agent.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
@@ -18,13 +18,17 @@ const stranger = { uid: 61_002, gid: 61_002 };
 const spiffe = 'spiffe/role/hosts';
 const secretPath = '/v1/secret/data/shared/app';
 const run = promisify(execFile);
+const isRoot = process.getuid?.() === 0;
 
 let cluster: SecretsCluster;
 let machine: Machine;
 let port: number;
 let rootPort: number;
 
+beforeEach((context) => context.skip(!isRoot, 'acting as another user requires root'));
+
 beforeAll(async () => {
+  if (!isRoot) return;
   cluster = await startAgentCluster();
   await cluster.write('secret/data/shared/app', { data: { key: 'hunter2' } });
   await cluster.write('sys/policies/acl/proxied', {
@@ -45,6 +49,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  if (!isRoot) return;
   await machine.stop();
   await cluster.close();
 });
@@ -85,7 +90,7 @@ async function open(): Promise<Socket> {
 const waitForClose = (socket: Socket): Promise<unknown> =>
   new Promise((resolve) => socket.resume().once('close', resolve));
 
-describe.skipIf(process.getuid?.() !== 0)('the API proxy (needs root)', () => {
+describe('the API proxy', () => {
   it("serves OpenBao's CLI without a token", async () => {
     await bao('kv', 'put', 'secret/own/a', 'key=one');
     await bao('kv', 'patch', 'secret/own/a', 'other=two');
