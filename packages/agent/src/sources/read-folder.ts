@@ -21,7 +21,8 @@ export async function readFolder(
   if (listPath === undefined) throw refuse('only a path in a KV mount can end with a slash');
   const secrets = new Map<string, JsonObject>();
   let bytes = 0;
-  for (const name of await listSecrets(client, listPath, options.signal)) {
+  const names = await listSecrets(client, listPath, options.signal);
+  for (const name of names) {
     try {
       const { fields } = await readSecret(client, { path: path + name, apiPath: apiPath + name, engine }, options);
       secrets.set(name, fields);
@@ -32,6 +33,8 @@ export async function readFolder(
     }
     if (bytes > secretsBytesMax) throw refuse(`the folder's secrets have more than ${secretsBytesMax} bytes`);
   }
+  // A disabled mount, or a load balancer without nodes, also responds with "not found". The second listing then fails.
+  if (secrets.size < names.length || names.length === 0) await listSecrets(client, listPath, options.signal);
   return { fields: Object.fromEntries(secrets), lease: undefined, rotationDelayMs: undefined };
 }
 
