@@ -14,7 +14,7 @@ export const filters: ReadonlyMap<string, Filter> = new Map<string, Filter>([
   ['yaml', (value) => toJson(value).replace(/[^ -~]/gu, escapeForYaml)],
   ['properties', (value) => toText(value).replace(/[^!-~]|[\\=:#!]/g, escapeForProperties)],
   ['url_encode', (value) => encodeURIComponent(toText(value)).replace(/[!'()*]/g, (one) => `%${toHex(one, 2)}`)],
-  ['shell', (value) => quoteForShell(toText(value))],
+  ['shell', (value) => quoteForShell(toText(value)) || "''"],
   ['base64_encode', (value) => (Buffer.isBuffer(value) ? value : Buffer.from(toText(value))).toString('base64')],
   ['base64_decode', (value) => decodeBase64(toText(value))],
   ['indent', (value, width) => indent(toText(value), width)],
@@ -22,6 +22,9 @@ export const filters: ReadonlyMap<string, Filter> = new Map<string, Filter>([
   ['upcase', (value) => toText(value).toUpperCase()],
   ['downcase', (value) => toText(value).toLowerCase()],
 ]);
+
+/** The filters that take far longer to replace a character than to copy it. */
+export const escapingFilters: ReadonlySet<string> = new Set(['yaml', 'properties', 'url_encode', 'shell', 'indent']);
 
 /**
  * Returns a string unchanged, and any other value as JSON.

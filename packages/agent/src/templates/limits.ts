@@ -8,6 +8,8 @@ export const templateStepsMax = 200_000;
 export const copiedLengthPerStep = 64;
 /** Characters that one step of a filter reads or produces, or that one step of a loop evaluates. */
 export const processedLengthPerStep = 16;
+/** Characters other than letters, digits and `_` that one step of a filter escapes. */
+export const escapedLengthPerStep = 2;
 /** Cost of looking up a missing value, for which the engine creates an exception. */
 export const missingValueSteps = 32;
 /** Maximum argument of the filter `indent`, which multiplies the size of a text of empty lines. */

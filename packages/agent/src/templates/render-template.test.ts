@@ -94,6 +94,7 @@ describe('rendering', () => {
     ['{% capture a %}{{ s.key }} {% endcapture %}{{ a | shell }}{{ a | strip }}', "'hunter2 'hunter2"],
     ['{% raw %}{{ a }}{% endraw %}{% comment %}{{ b }}{% endcomment %}', '{{ a }}'],
     ['{{ "a\\nb\\n\\nc\\n" | indent: 2 }}', 'a\n  b\n\n  c\n'],
+    ['a {{ s.empty | shell }} b', "a '' b"],
     // RFC 4648, section 10.
     ['{{ "fooba" | base64_encode }} {{ "Zm9v\\nYg==\\n" | base64_decode | json }}', 'Zm9vYmE= "foob"'],
   ])('renders %s', (text, expected) => {
@@ -141,6 +142,11 @@ describe('limits', () => {
     expect(render(text, fields).split('\n')).toHaveLength(9_001);
   });
 
+  it('allow a filter on 1 MiB of base64', () => {
+    const a = Buffer.from(Array.from({ length: 786_432 }, (_, index) => index % 256)).toString('base64');
+    expect(render('{{ s.a | yaml }}', { a })).toHaveLength(1_048_578);
+  });
+
   it.each([
     ['nested loops', loop(loop(loop('')))],
     ['conditions without variables', loop(`{% if false %}${'{% elsif false %}'.repeat(900)}{% endif %}`)],
@@ -151,6 +157,7 @@ describe('limits', () => {
     ['comparisons of objects', loop('{% if s.many == empty %}{% endif %}')],
     ['objects as JSON', loop('{% assign b = s.many | json %}')],
     ['a chain of filters', `{{ s.long${' | properties'.repeat(100)} }}`],
+    ['a text in which every character needs an escape', '{% assign b = s.long | properties %}'],
     ['repeated filters', loop('{% assign b = s.long | properties %}')],
     ['indentation', loop('{% assign b = s.lines | indent: 32 %}')],
     ['doubling', `{% assign b = "a" %}${loop('{% capture b %}{{ b }}{{ b }}{% endcapture %}')}`],

@@ -19,8 +19,14 @@ import {
 } from 'liquidjs';
 import type { TemplateFormat } from '../files/file-spec.ts';
 import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
-import { filters, toText } from './filters.ts';
-import { copiedLengthPerStep, missingValueSteps, processedLengthPerStep, templateStepsMax } from './limits.ts';
+import { escapingFilters, filters, toText } from './filters.ts';
+import {
+  copiedLengthPerStep,
+  escapedLengthPerStep,
+  missingValueSteps,
+  processedLengthPerStep,
+  templateStepsMax,
+} from './limits.ts';
 import { parseTemplate } from './parse-template.ts';
 import { locateError, TemplateError } from './template-error.ts';
 
@@ -80,6 +86,7 @@ function createEngine(budget: Budget): Liquid {
   for (const [name, filter] of filters)
     engine.registerFilter(name, (value: unknown, argument: unknown) => {
       budget.spendOn([value], processedLengthPerStep);
+      if (escapingFilters.has(name)) budget.spend(toText(value).replace(/\w+/g, '').length / escapedLengthPerStep);
       const result = filter(value, argument);
       budget.spendOn([result], processedLengthPerStep);
       return result;
