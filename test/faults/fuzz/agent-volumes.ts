@@ -70,7 +70,7 @@ const scenarios: { readonly [name: string]: Attributes } = {
     `from: apps/object, template: "${'{% for b in a %}'.repeat(3)}${'{% endfor %}'.repeat(3)}"`,
   ),
   'templates that escape a large value': repeatFile(20, 'from: apps/quotes, template: "{{ a | shell | properties }}"'),
-  'many long templates': repeatFile(8, `from: apps/pair, template: "${'{{1}}'.repeat(3_000)}"`),
+  'many long templates': repeatFile(8, `from: apps/pair, template: "${"{{'1'}}".repeat(2_100)}"`),
   'many variables': repeatFile(40, 'from: apps/fields, format: env'),
   'a long prefix': repeatFile(1, `from: apps/fields, format: env, prefix: ${'A'.repeat(15_000)}`),
   'values that need quoting': repeatFile(100, 'from: apps/quotes, format: env'),

@@ -2,6 +2,7 @@
 import {
   ForTag,
   Liquid,
+  Output,
   ParseError,
   Parser,
   type Template,
@@ -72,6 +73,8 @@ class StrictParser extends Parser {
 
   #checkNode(node: Template): void {
     if (hasIgnoredText(node)) throw new TemplateError(syntaxProblem);
+    if (node instanceof Output && isConstant(node.value))
+      throw new TemplateError('the value is a constant; for a field with such a name, write it like ["empty"]');
     if (node instanceof ForTag && Object.keys(node.hash.hash).length > 0)
       throw new TemplateError('a loop takes no options, such as limit');
     for (const argument of node.arguments?.() ?? []) {
@@ -117,4 +120,12 @@ function hasIgnoredText({ token }: Template): boolean {
   const tokenizer = new Tokenizer(token.content);
   tokenizer.readFilteredValue();
   return tokenizer.remaining().trim() !== '';
+}
+
+/** Reports whether a value is a keyword or a number. Liquid reads `{{ empty }}` and `{{ 1 }}` that way, even if a field has the name. */
+function isConstant({ initial: { postfix } }: Value): boolean {
+  return (
+    postfix.length === 1 &&
+    postfix.every((token) => TypeGuards.isLiteralToken(token) || TypeGuards.isNumberToken(token))
+  );
 }

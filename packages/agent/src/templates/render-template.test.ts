@@ -24,6 +24,7 @@ describe('parsing', () => {
     ['{% if s[t] %}{% endif %}', '"t" is not a source'],
     ['{{ s.a, s.b }}', 'not valid Liquid'],
     ['{{ }}', 'not valid Liquid'],
+    ...['empty', 'true', '1', 'blank | json'].map((text) => [`{{ ${text} }}`, 'is a constant']),
     ['{{ s.a hunter2', 'not valid Liquid'],
     ['{% if s.a == "hunter2" %}', 'a block has no end tag'],
     ['{% for a in s | json %}{% endfor %}', 'not valid Liquid'],
@@ -70,7 +71,7 @@ describe('rendering', () => {
     ['{{ s.kye | default: nil }}', 'a value is missing'],
     ['{% assign a = s.kye %}{{ a }}', 'a is missing'],
     ['{% assign a = s.kye | yaml %}', 'a value is missing'],
-    ['{% capture a %}{{ nil }}{% endcapture %}', 'a value is missing'],
+    ['{% assign n = nil %}{% capture a %}{{ n }}{% endcapture %}', 'a value is missing'],
     ['{% for a in s.kye %}{% endfor %}', 's.kye is missing'],
     ['{% for a in s %}{{ a[1] }}{% endfor %}', 'a[1] is missing'],
     ['{% for a in s %}{{ forloop.constructor }}{% endfor %}', 'forloop.constructor is missing'],
@@ -162,7 +163,7 @@ describe('limits', () => {
     ['indentation', loop('{% assign b = s.lines | indent: 32 %}')],
     ['doubling', `{% assign b = "a" %}${loop('{% capture b %}{{ b }}{{ b }}{% endcapture %}')}`],
     ['captured text', loop('{% capture b %}{{ s.long }}{% endcapture %}')],
-    ['many small outputs', loop('{{1}}'.repeat(30))],
+    ['many small outputs', loop('{{"1"}}'.repeat(30))],
   ])('stop %s', (_, text) => {
     const startedMs = readOwnThreadCpuMs();
     expect(() => render(text, fields)).toThrow(/takes more than 200000 steps|yields more than/);
