@@ -59,6 +59,8 @@ export interface HttpRequest {
   readonly target: string;
   readonly headers: { readonly [name: string]: string };
   readonly body: string | Uint8Array | undefined;
+  /** Size above which the response counts as lost. Defaults to `responseBytesMax`. */
+  readonly responseBytesMax?: number;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -106,19 +108,23 @@ export function sendHttpRequest(
       if (!socket.connecting) isConnected = true;
       else socket.once(address.isPlain ? 'connect' : 'secureConnect', () => (isConnected = true));
     });
-    outgoing.once('response', (response) => readResponseBody(response, end));
+    outgoing.once('response', (response) => readResponseBody(response, end, request.responseBytesMax));
     outgoing.once('error', fail);
     outgoing.end(body);
   });
 }
 
-/** Buffers a response body of up to `responseBytesMax` bytes and passes the result to `end`. */
-export function readResponseBody(response: IncomingMessage, end: (result: HttpRequestResult) => void): void {
+/** Buffers a response body of up to `bytesMax` bytes and passes the result to `end`. */
+export function readResponseBody(
+  response: IncomingMessage,
+  end: (result: HttpRequestResult) => void,
+  bytesMax: number = responseBytesMax,
+): void {
   const chunks: Buffer[] = [];
   let size = 0;
   response.on('data', (chunk: Buffer) => {
     size += chunk.length;
-    if (size > responseBytesMax) response.destroy(new Error(`response exceeds ${responseBytesMax} bytes`));
+    if (size > bytesMax) response.destroy(new Error(`response exceeds ${bytesMax} bytes`));
     else chunks.push(chunk);
   });
   response.once('end', () =>

@@ -8,7 +8,7 @@ export type RelayedResponse = Extract<HttpRequestResult, { readonly kind: 'respo
 export interface HttpRelay {
   /** Returns a node's response as it is, whatever its status, or else why there is none. */
   readonly send: (
-    request: Pick<HttpRequest, 'method' | 'target' | 'headers' | 'body'>,
+    request: Pick<HttpRequest, 'method' | 'target' | 'headers' | 'body' | 'responseBytesMax'>,
     options: CallOptions,
   ) => Promise<RelayedResponse | RefusedOutcome | UnknownOutcome>;
   readonly close: () => void;

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import type { HttpRelay, RelayedResponse } from '@lockstep/client/http-relay';
 import { RequestError } from '@lockstep/client/request-error';
 import type { HostSession } from '../workload/options.ts';
-import { requestDeadlineMs } from './limits.ts';
+import { requestDeadlineMs, responseBytesMax } from './limits.ts';
 import { findTokenRefusal, type Refusal, type RequestHead } from './request-rules.ts';
 
 export interface Upstream {
@@ -60,7 +60,13 @@ async function send(relay: HttpRelay, request: ProxyRequest, token: string): Pro
   const { method, target, headers, body, signal } = request;
   const [namespace, idempotencyKey] = [getHeader(headers, 'x-vault-namespace'), getHeader(headers, 'idempotency-key')];
   const result = await relay.send(
-    { method, target, headers: selectHeaders(headers, requestHeaders), body: body.length === 0 ? undefined : body },
+    {
+      method,
+      target,
+      headers: selectHeaders(headers, requestHeaders),
+      body: body.length === 0 ? undefined : body,
+      responseBytesMax,
+    },
     {
       token,
       signal,

@@ -8,6 +8,8 @@ export const unverifiedConnectionsMax = 128;
 export const activeRequestsMax = 8;
 /** Maximum size of a request's body, as on a node. */
 export const bodyBytesMax: number = 1.5 * 1024 * 1024;
+/** Maximum size of a response's body. With `activeRequestsMax`, it bounds the memory that a workload can make the agent use. */
+export const responseBytesMax: number = 4 * 1024 * 1024;
 /** Maximum pieces in which a body arrives. Each takes memory, however small it is. */
 export const bodyChunksMax: number = 16 * 1024;
 /** Charge for a request, in bytes of input: fewer than 1,000 requests each second. */
