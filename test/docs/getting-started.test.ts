@@ -11,7 +11,8 @@ import { runTutorial } from './tutorial.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-getting-started-'));
 const release = `lockstep-0-linux-${process.arch}`;
-const installation = join(folder, release);
+// The guide verifies every file of `folder` that has a release's name.
+const installation = join(folder, 'unpacked', release);
 
 beforeAll(() => {
   mkdirSync(join(installation, 'bin'), { recursive: true });
@@ -25,7 +26,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test('docs/tutorial.md gives no error, and prints what it says', () => runTutorial(installation));
 
 test('docs/operations/production.md installs a healthy cluster', async () => {
-  const pack = `tar -czf ${release}.tar.gz ${release} && sha256sum *.tar.gz > SHA256SUMS`;
+  const pack = `tar -czf ${release}.tar.gz -C unpacked ${release} && sha256sum *.tar.gz > SHA256SUMS`;
   execFileSync('sh', ['-c', pack], { cwd: folder });
   // This archive is not signed.
   symlinkSync('/bin/true', join(installation, 'bin/cosign'));
