@@ -154,10 +154,11 @@ test("a volume has the pod's own name, although the pods share one entity", asyn
 
 test("a volume's API proxy has the pod's token, and serves only the pod's group", async () => {
   const volume = await mount('proxied', 999, { role: attributes['role'] ?? '', token: 'false', api_proxy: 'true' });
-  const args = ['-qs', '--unix-socket', join(volume, 'api.sock'), 'http://localhost/v1/auth/token/lookup-self'];
-  const { stdout } = await run('curl', args, { uid: nobody, gid: 999, cwd: '/' });
+  // The absolute path can exceed the limit of a socket's address.
+  const args = ['-qs', '--unix-socket', 'api.sock', 'http://localhost/v1/auth/token/lookup-self'];
+  const { stdout } = await run('curl', args, { uid: nobody, gid: 999, cwd: volume });
   expect(JSON.parse(stdout).data).toMatchObject({ id: '', meta: { service_account_name: 'db' } });
-  await expect(run('curl', args, { uid: nobody, gid: nobody, cwd: '/' })).rejects.toMatchObject({ code: 7 });
+  await expect(run('curl', args, { uid: nobody, gid: nobody, cwd: volume })).rejects.toMatchObject({ code: 7 });
 });
 
 test.each([
