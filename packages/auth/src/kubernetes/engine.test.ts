@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LockstepError } from '@lockstep/contract/errors';
 import { type EngineHarness, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { captureError } from '../roles/capture-error.fixture.ts';
@@ -132,16 +133,17 @@ describe('API server requests', () => {
   });
 
   it('are bounded if the server hangs, and do not block other requests', async () => {
-    const server = await startApiServer(() => mount.nowMs());
-    await configure({}, server);
-    const jwt = await server.accounts.token('shop/web');
-    server.hang();
+    // With real connections, the fetches' timeout and the queue's would race with a thousand TLS setups.
+    const response = Promise.withResolvers<Response>();
+    mount = createMount({ fetch: () => response.promise });
+    await configure();
+    const jwt = await api.accounts.token('shop/web');
     // Each login first reads files asynchronously, so it is unpredictable which one exceeds the concurrency limit.
     const accepted = tokenReviewLimits.inFlightMax + tokenReviewLimits.queuedMax;
     const waiting = Array.from({ length: accepted + 1 }, () => captureError(logIn(jwt)));
     expect(await Promise.race(waiting)).toContain('unavailable: too many logins are waiting');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();
-    await server.close();
+    response.reject(new LockstepError('unavailable', 'no answer'));
     const errors = await Promise.all(waiting);
     expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(accepted);
   });
