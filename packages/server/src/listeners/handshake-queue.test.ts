@@ -22,8 +22,9 @@ class Thread {
     onShed: (count) => (this.shedCount += count),
   });
 
-  connect(count: number, network: string): Socket[] {
+  connect(count: number, network: string, { isSilent = false } = {}): Socket[] {
     const sockets = Array.from({ length: count }, () => new Socket());
+    if (!isSilent) for (const socket of sockets) socket.push('ClientHello');
     for (const socket of sockets) this.queue.add(socket, network, () => (this.loop.timeMs += handshakeMs));
     // A turn that accepted a connection starts nothing.
     this.loop.runTurn();
@@ -36,10 +37,14 @@ class Thread {
       this.connect(10, 'flood');
       this.loop.runTurn();
     }
-    for (let turn = 0; turn < 5; turn++) this.loop.runTurn();
-    this.loop.timeMs += queueDelayTargetMs;
-    this.loop.runTurn();
+    this.pause(queueDelayTargetMs);
     return this;
+  }
+
+  /** Lets time pass, and then runs turns until one sheds nothing. */
+  pause(ms: number): void {
+    this.loop.timeMs += ms;
+    for (let before = -1; before < this.shedCount; this.loop.runTurn()) before = this.shedCount;
   }
 }
 
@@ -51,15 +56,44 @@ test('serves a burst that takes several seconds', () => {
   expect([thread.shedCount, thread.loop.timeMs]).toEqual([0, 800 * handshakeMs]);
 });
 
+test('keeps the budget of a turn when many late ClientHellos arrive together', async () => {
+  const thread = new Thread();
+  const sockets = thread.connect(100, 'fleet', { isSilent: true });
+  while (!thread.loop.isIdle) thread.loop.runTurn();
+  expect(thread.loop.timeMs).toBe(0);
+  for (const socket of sockets) socket.push('ClientHello');
+  await Promise.all(sockets.map((socket) => once(socket, 'readable')));
+  thread.loop.runTurn();
+  expect(thread.loop.timeMs).toBe(handshakeMs);
+  while (!thread.loop.isIdle) thread.loop.runTurn();
+  expect(thread.loop.timeMs).toBe(100 * handshakeMs);
+});
+
+test('closes a connection that ends or stays silent, without a handshake', async () => {
+  const thread = new Thread();
+  const sockets = thread.connect(2, 'fleet', { isSilent: true });
+  thread.loop.runTurn();
+  sockets[0]?.push(null);
+  await Promise.all(sockets.map((socket) => once(socket, 'close')));
+  expect([thread.loop.isIdle, thread.loop.timeMs]).toEqual([true, 0]);
+});
+
+test('stays overloaded after it has shed the backlog of a long turn', () => {
+  const thread = new Thread().overload();
+  thread.connect(overloadedConnectionsPerNetworkMax, 'flood');
+  thread.pause(2 * queueDelayTargetMs);
+  for (let turn = 0; turn < 16; turn++) thread.loop.runTurn();
+  thread.connect(overloadedConnectionsPerNetworkMax, 'flood');
+  expect(thread.queue.shedOnArrival('flood')).toBe(true);
+});
+
 test("sheds a network's few connections later than a flood", () => {
   const thread = new Thread().overload();
-  const [flood] = thread.connect(20, 'flood');
-  const probe = thread.connect(5, 'probe').at(-1);
-  thread.loop.timeMs += queueDelayTargetMs;
-  thread.loop.runTurn();
+  const flood = thread.connect(2 * overloadedConnectionsPerNetworkMax, 'flood').at(8);
+  const probe = thread.connect(8, 'probe').at(-1);
+  thread.pause(queueDelayTargetMs);
   expect([flood?.destroyed, probe?.destroyed]).toEqual([true, false]);
-  thread.loop.timeMs += overloadIntervalMs - queueDelayTargetMs;
-  thread.loop.runTurn();
+  thread.pause(overloadIntervalMs - queueDelayTargetMs);
   expect(probe?.destroyed).toBe(true);
 });
 

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import { overloadIntervalMs, queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
+import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import type { Task, TurnScheduler } from '../request/overload/turn-scheduler.ts';
-import { overloadedConnectionsPerNetworkMax, toleratedConnectionsPerNetwork } from './limits.ts';
+import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax, tlsHandshakeTimeoutMs } from './limits.ts';
 
 export interface HandshakeQueueOptions {
   readonly scheduler: TurnScheduler;
@@ -36,20 +36,14 @@ export class HandshakeQueue {
     this.#tasks = options.scheduler.getWaiting('handshake');
   }
 
+  /** Calls `startHandshake` when the connection's turn has come and its first bytes have arrived, or closes it. */
   add(socket: Socket, network: string, startHandshake: () => void): void {
-    const { scheduler, nowMs } = this.#options;
-    const task = (): void => {
-      this.#waiting.delete(connection);
-      if (!socket.destroyed) startHandshake();
-      this.#shedIfOverloaded(nowMs());
-    };
-    const connection = { socket, network, task, queuedMs: nowMs() };
-    // An empty queue ends the overload. Otherwise bursts that are shed on arrival could prolong it forever.
-    if (this.#waiting.size === 0) this.#detector = new OverloadDetector();
-    this.#waiting.add(connection);
-    socket.once('close', () => this.#remove(connection));
-    scheduler.recordAccept();
-    scheduler.add('handshake', network, task);
+    this.#options.scheduler.recordAccept();
+    // OpenSSL answers a late ClientHello when it arrives, outside of any budget. A busy client sends hundreds at once.
+    this.#enqueue(socket, network, () => {
+      if (socket.readableLength > 0) startHandshake();
+      else awaitFirstBytes(socket, () => this.#enqueue(socket, network, startHandshake));
+    });
   }
 
   /**
@@ -67,6 +61,23 @@ export class HandshakeQueue {
     return true;
   }
 
+  #enqueue(socket: Socket, network: string, start: () => void): void {
+    const { scheduler, nowMs } = this.#options;
+    const remove = (): void => this.#remove(connection);
+    const task = (): void => {
+      this.#waiting.delete(connection);
+      socket.off('close', remove);
+      if (!socket.destroyed) start();
+      this.#shedIfOverloaded(nowMs());
+    };
+    const connection = { socket, network, task, queuedMs: nowMs() };
+    // An empty queue ends the overload. Otherwise bursts that are shed on arrival could prolong it forever.
+    if (this.#waiting.size === 0) this.#detector = new OverloadDetector();
+    this.#waiting.add(connection);
+    socket.once('close', remove);
+    scheduler.add('handshake', network, task);
+  }
+
   #shedIfOverloaded(nowMs: number): void {
     const oldestMs = this.#waiting.values().next().value?.queuedMs ?? nowMs;
     this.#detector.observe(nowMs, nowMs - oldestMs, this.#waiting.size);
@@ -74,9 +85,10 @@ export class HandshakeQueue {
     let count = 0;
     for (const connection of this.#waiting) {
       const waitedMs = nowMs - connection.queuedMs;
-      if (waitedMs <= queueDelayTargetMs || count === shedPerTurnMax) break;
+      if (waitedMs <= queueDelayTargetMs || count === shedPerHandshakeMax) break;
       // A network's few connections, such as health checks, may just have missed their turn during one long loop iteration.
-      const isTolerated = this.#tasks.count(connection.network) <= toleratedConnectionsPerNetwork;
+      // They also keep the queue from becoming empty while the overload lasts.
+      const isTolerated = this.#tasks.count(connection.network) <= overloadedConnectionsPerNetworkMax;
       if (isTolerated && waitedMs <= overloadIntervalMs) continue;
       this.#remove(connection);
       connection.socket.destroy();
@@ -88,4 +100,16 @@ export class HandshakeQueue {
   #remove(connection: WaitingConnection): void {
     if (this.#waiting.delete(connection)) this.#tasks.delete(connection.network, connection.task);
   }
+}
+
+/** Calls `onReadable` when the socket has buffered data. Closes a socket that ends or stays silent instead. */
+function awaitFirstBytes(socket: Socket, onReadable: () => void): void {
+  const timer = setTimeout(() => socket.destroy(), tlsHandshakeTimeoutMs);
+  const cancel = (): void => clearTimeout(timer);
+  socket.once('close', cancel).once('readable', () => {
+    cancel();
+    socket.off('close', cancel);
+    if (socket.readableLength > 0) onReadable();
+    else socket.destroy();
+  });
 }

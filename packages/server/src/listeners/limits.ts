@@ -85,8 +85,8 @@ export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
 /** Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once. */
 export const overloadedConnectionsPerNetworkMax = 64;
-/** Connections of one client network that may wait longer than the target delay for their handshakes under overload. */
-export const toleratedConnectionsPerNetwork = 8;
+/** Most waiting connections that are shed for each handshake, because closing a thousand at once would delay Raft. */
+export const shedPerHandshakeMax = 32;
 /** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */
 export const proxyHeaderTimeoutMs = 10_000;
 /** Maximum size of a PROXY header. The extensions that load balancers add take a few hundred bytes. */

@@ -12,7 +12,7 @@ export const toleratedQueueLength = 256;
 export const drainingQueueRatio = 0.9;
 /** Maximum waiting requests. A longer queue sheds its oldest ones even while the node is stalled. */
 export const waitingRequestsMax = 8_192;
-/** Maximum requests or connections that leave a queue by shedding in one event loop turn. */
+/** Maximum requests that leave the queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
 
 /** Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog. */
