@@ -56,7 +56,10 @@ export const systemTests: Tasks = {
   },
   fuzz: { file: 'test/faults/fuzz/main.ts', summary: 'Send malformed and expensive input to every port and the agent' },
   flood: { file: 'test/faults/flood/main.ts', summary: 'Flood a cluster with unauthenticated clients' },
-  overload: { file: 'test/faults/overload/main.ts', summary: 'Offer a node three times its capacity (needs Linux)' },
+  overload: {
+    file: 'test/faults/overload/main.ts',
+    summary: 'Offer a node three times its capacity (needs Linux and Go)',
+  },
   revocation: {
     file: 'test/faults/revocation/main.ts',
     summary: 'Check that every node enforces a revocation at once',

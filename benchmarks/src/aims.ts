@@ -15,8 +15,8 @@ const aimsByTest: { readonly [name: string]: readonly Aim[] } = {
     { figure: 'replacement of a leader with a stalled disk (election timeouts)', most: 3 },
   ],
   overload: ['reused', 'growing', 'new'].flatMap((mode) => [
-    { figure: `goodput relative to the capacity, ${mode} connections`, least: 0.8 },
-    { figure: `p99 of served requests, ${mode} connections (ms)`, most: 1_000 },
+    { figure: `goodput relative to the capacity, certificates, ${mode} connections`, least: 0.8 },
+    { figure: `p99 of served requests, certificates, ${mode} connections (ms)`, most: 1_000 },
   ]),
   'large-state': [
     { figure: 'first MiB of a backup (ms)', most: 5_000 },
