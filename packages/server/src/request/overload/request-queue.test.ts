@@ -156,6 +156,28 @@ test('starts a priority request while the stuck requests of many tokens hold eve
   expect(node.running.map(({ client }) => client)).toContain('health');
 });
 
+test('starts a health check while stuck renewals hold as many slots as stuck ordinary requests', () => {
+  const node = new Simulation(0);
+  for (const kind of ['ordinary', 'priority']) node.send('stuck', 500, [kind, 'tenant', 'token']);
+  node.run(1);
+  for (let count = 0; count < 2; count++) {
+    node.send('health', 1, ['priority', 'unauthenticated', 'address']);
+    node.run(0.1);
+  }
+  expect(node.running.filter(({ client }) => client === 'health')).toHaveLength(2);
+});
+
+test('serves periodic bursts within its capacity again after an overload', () => {
+  const node = new Simulation(1_000);
+  node.run(3, { flood: 3_000 });
+  node.run(0.5);
+  for (let burst = 0; burst < 10; burst++) {
+    node.send('burst', 600);
+    node.run(0.9);
+  }
+  expect([...node.dropped.keys()]).toEqual(['flood']);
+});
+
 test('does not start a request whose client has gone', () => {
   const node = new Simulation(1_000);
   node.send('a', 200);

@@ -17,7 +17,7 @@ import { type Share, ShareTree } from '../../offload/share-tree.ts';
 
 /** A request that has to wait. The queue calls either `start` or `drop`, once. */
 export interface QueuedRequest {
-  /** The path to the request's share, such as its namespace and then its token. */
+  /** The path to the request's share, such as its namespace and then its token. It must not be empty. */
   readonly shareKeys: readonly string[];
   /** Reports whether nobody needs the result any more. */
   readonly isAbandoned: (waitedMs: number) => boolean;
@@ -58,6 +58,7 @@ export class RequestQueue {
   #window = windowSlotsMin;
   #period = { startMs: 0, completed: 0 };
   #hasCompleted = false;
+  #lastQueuedMs = 0;
 
   constructor(loop: EventLoopMonitor) {
     this.#loop = loop;
@@ -71,12 +72,16 @@ export class RequestQueue {
   tryStart(): Slot | undefined {
     if (this.#waiting.size > 0 || this.#slots.size >= this.#window) return undefined;
     const slot = { startedMs: this.#loop.nowMs(), share: undefined };
+    // Either condition alone also occurs during an overload: after a batch completes, and after a long turn.
+    if (this.#slots.size < this.#window / 2 && slot.startedMs - this.#lastQueuedMs > 2 * queueDelayTargetMs)
+      this.#detector.reset();
     this.#slots.add(slot);
     return slot;
   }
 
   add(request: QueuedRequest): void {
     const nowMs = this.#loop.nowMs();
+    this.#lastQueuedMs = nowMs;
     if (this.#waiting.size === 0) this.#detector.observe(nowMs, 0, 0);
     this.#waiting.set(request, { queuedMs: nowMs, share: this.#shares.add(request.shareKeys, request) });
     if (this.#waiting.size > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
@@ -115,13 +120,20 @@ export class RequestQueue {
   }
 
   #startWaiting(nowMs: number): void {
-    for (let request = this.#shares.peek(); request !== undefined; request = this.#shares.peek()) {
+    // A top-level share whose next request has no slot must not keep the others from their reserves.
+    const blockedKeys = new Set<string | undefined>();
+    const peek = (): QueuedRequest | undefined =>
+      this.#shares.peek(({ depth, key }) => depth > 1 || !blockedKeys.has(key));
+    for (let request = peek(); request !== undefined; request = peek()) {
       const waiting = this.#waiting.get(request);
       if (waiting === undefined) throw new Error('a request has a share but is not waiting');
       const { share, queuedMs } = waiting;
       const isFull = this.#slots.size >= this.#window;
       const reserve = isFull ? this.#findReserve(share) : undefined;
-      if (isFull && reserve === undefined) return;
+      if (isFull && reserve === undefined) {
+        blockedKeys.add(request.shareKeys[0]);
+        continue;
+      }
       this.#waiting.delete(request);
       if (request.isAbandoned(nowMs - queuedMs)) {
         this.#shares.remove(share, request);
