@@ -11,6 +11,8 @@ import { overloadedConnectionsPerNetworkMax } from './limits.ts';
 import { bindServer } from './port-sharing.ts';
 
 const handshakeMs = turnBudgets.handshake.ms;
+/** A handshake record with two bytes of content (RFC 8446, section 5.1). */
+const clientHello = Buffer.from([22, 3, 1, 0, 2, 1, 0]);
 
 /** A thread on a virtual clock that starts one handshake in each turn. */
 class Thread {
@@ -22,9 +24,9 @@ class Thread {
     onShed: (count) => (this.shedCount += count),
   });
 
-  connect(count: number, network: string, { isSilent = false } = {}): Socket[] {
+  connect(count: number, network: string, sentBytes = clientHello.length): Socket[] {
     const sockets = Array.from({ length: count }, () => new Socket());
-    if (!isSilent) for (const socket of sockets) socket.push('ClientHello');
+    for (const socket of sockets) socket.push(clientHello.subarray(0, sentBytes));
     for (const socket of sockets) this.queue.add(socket, network, () => (this.loop.timeMs += handshakeMs));
     // A turn that accepted a connection starts nothing.
     this.loop.runTurn();
@@ -56,22 +58,23 @@ test('serves a burst that takes several seconds', () => {
   expect([thread.shedCount, thread.loop.timeMs]).toEqual([0, 800 * handshakeMs]);
 });
 
-test('keeps the budget of a turn when many late ClientHellos arrive together', async () => {
+test.each([0, 1, 6])('keeps the budget of a turn when many ClientHellos continue after %i bytes', async (sentBytes) => {
   const thread = new Thread();
-  const sockets = thread.connect(100, 'fleet', { isSilent: true });
+  const sockets = thread.connect(100, 'fleet', sentBytes);
   while (!thread.loop.isIdle) thread.loop.runTurn();
   expect(thread.loop.timeMs).toBe(0);
-  for (const socket of sockets) socket.push('ClientHello');
+  for (const socket of sockets) socket.push(clientHello.subarray(sentBytes));
   await Promise.all(sockets.map((socket) => once(socket, 'readable')));
   thread.loop.runTurn();
   expect(thread.loop.timeMs).toBe(handshakeMs);
   while (!thread.loop.isIdle) thread.loop.runTurn();
   expect(thread.loop.timeMs).toBe(100 * handshakeMs);
+  expect(sockets[0]?.read()).toEqual(clientHello);
 });
 
 test('closes a connection that ends or stays silent, without a handshake', async () => {
   const thread = new Thread();
-  const sockets = thread.connect(2, 'fleet', { isSilent: true });
+  const sockets = thread.connect(2, 'fleet', 0);
   thread.loop.runTurn();
   sockets[0]?.push(null);
   await Promise.all(sockets.map((socket) => once(socket, 'close')));

@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import type { Task, TurnScheduler } from '../request/overload/turn-scheduler.ts';
-import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax, tlsHandshakeTimeoutMs } from './limits.ts';
+import { awaitFirstRecord, hasFirstRecord } from './first-tls-record.ts';
+import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax } from './limits.ts';
 
 export interface HandshakeQueueOptions {
   readonly scheduler: TurnScheduler;
@@ -26,7 +27,7 @@ interface WaitingConnection {
  */
 export class HandshakeQueue {
   readonly #options: HandshakeQueueOptions;
-  #detector = new OverloadDetector();
+  readonly #detector = new OverloadDetector();
   readonly #tasks: ReturnType<TurnScheduler['getWaiting']>;
   /** Oldest first. */
   readonly #waiting = new Set<WaitingConnection>();
@@ -36,13 +37,13 @@ export class HandshakeQueue {
     this.#tasks = options.scheduler.getWaiting('handshake');
   }
 
-  /** Calls `startHandshake` when the connection's turn has come and its first bytes have arrived, or closes it. */
+  /** Calls `startHandshake` when the connection's turn has come and its first TLS record has arrived, or closes it. */
   add(socket: Socket, network: string, startHandshake: () => void): void {
     this.#options.scheduler.recordAccept();
     // OpenSSL answers a late ClientHello when it arrives, outside of any budget. A busy client sends hundreds at once.
     this.#enqueue(socket, network, () => {
-      if (socket.readableLength > 0) startHandshake();
-      else awaitFirstBytes(socket, () => this.#enqueue(socket, network, startHandshake));
+      if (hasFirstRecord(socket)) startHandshake();
+      else awaitFirstRecord(socket, () => this.#enqueue(socket, network, startHandshake));
     });
   }
 
@@ -71,8 +72,7 @@ export class HandshakeQueue {
       this.#shedIfOverloaded(nowMs());
     };
     const connection = { socket, network, task, queuedMs: nowMs() };
-    // An empty queue ends the overload. Otherwise bursts that are shed on arrival could prolong it forever.
-    if (this.#waiting.size === 0) this.#detector = new OverloadDetector();
+    if (this.#waiting.size === 0) this.#detector.reset();
     this.#waiting.add(connection);
     socket.once('close', remove);
     scheduler.add('handshake', network, task);
@@ -100,16 +100,4 @@ export class HandshakeQueue {
   #remove(connection: WaitingConnection): void {
     if (this.#waiting.delete(connection)) this.#tasks.delete(connection.network, connection.task);
   }
-}
-
-/** Calls `onReadable` when the socket has buffered data. Closes a socket that ends or stays silent instead. */
-function awaitFirstBytes(socket: Socket, onReadable: () => void): void {
-  const timer = setTimeout(() => socket.destroy(), tlsHandshakeTimeoutMs);
-  const cancel = (): void => clearTimeout(timer);
-  socket.once('close', cancel).once('readable', () => {
-    cancel();
-    socket.off('close', cancel);
-    if (socket.readableLength > 0) onReadable();
-    else socket.destroy();
-  });
 }
