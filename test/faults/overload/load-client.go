@@ -144,7 +144,8 @@ func (c *client) exchange(transport *http.Transport) string {
 		return "closed"
 	case response.StatusCode == http.StatusOK:
 		return "served"
-	case response.StatusCode == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != "":
+	case response.StatusCode == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != "" &&
+		response.Header.Get("X-Lockstep-Subcode") == "overloaded":
 		return "shed"
 	}
 	return "failed"

@@ -10,7 +10,7 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
  */
 export type ConnectionMode = 'reused' | 'growing' | 'new';
 
-/** `served` is 200, and `shed` is 503 with `Retry-After`. For `unsent`, the client lacked a connection or the time. */
+/** `served` is 200, and `shed` is the 503 of an overload. For `unsent`, the client lacked a connection or the time. */
 type Outcome = 'served' | 'shed' | 'closed' | 'timeout' | 'unsent' | 'failed';
 
 export interface LoadClientOptions {

@@ -63,30 +63,34 @@ export async function runOverload(
   const before = await fetchNodeMetrics(cluster, leader);
   report(`  offering ${perSecond} requests per second for ${seconds} s`);
   const readCpuSeconds = (): number => readThreadCpuSeconds(leader.process.pid ?? 0).get('main') ?? Number.NaN;
-  const cpuBefore = readCpuSeconds();
+  const [cpuBefore, startMs] = [readCpuSeconds(), performance.now()];
   const [load, other, health] = await Promise.all([
     sender.run({ perSecond, seconds }),
     bystander.run({ perSecond: 10, seconds }),
     prober.run({ perSecond: 2, seconds }),
   ]);
+  const cpuShare = (1_000 * (readCpuSeconds() - cpuBefore)) / (performance.now() - startMs);
   clients.dispose();
   // The metrics request needs a new connection from the load's address, which a shedding node may close.
   await pause(recoveryMs);
   const after = await fetchNodeMetrics(cluster, leader);
+  const hasGrown = (metric: string): boolean => (after.get(metric) ?? 0) > (before.get(metric) ?? 0);
   const ratio = load.goodput / capacity;
   report(`  capacity ${Math.round(capacity)}/s, goodput ${Math.round(100 * ratio)}%: ${formatLoad(load)}`);
-  report(`  CPU of the leader's main thread: ${Math.round((100 * (readCpuSeconds() - cpuBefore)) / seconds)}%`);
+  report(`  CPU of the leader's main thread: ${Math.round(100 * cpuShare)}%`);
   report(`  another token: ${formatLoad(other)}`);
   report(`  health checks on new connections: ${formatLoad(health)}`);
   recordFigure(`goodput relative to the capacity, ${name}`, ratio);
   recordFigure(`p99 of served requests, ${name} (ms)`, load.outcomes.served?.p99Ms ?? Number.NaN);
   const checks = {
     'no request was served during the overload': load.goodput === 0,
-    'no request or connection was shed': load.outcomes.shed === undefined && load.outcomes.closed === undefined,
+    'no request or connection was shed': !['lockstep_requests_shed_total', 'lockstep_connections_shed_total'].some(
+      hasGrown,
+    ),
     'a request failed with another error than 503': load.outcomes.failed !== undefined,
     'a request of another token was not served': !isAllServed(other),
     'a health check was not served': !isAllServed(health),
-    'there was an election': after.get('lockstep_raft_term') !== before.get('lockstep_raft_term'),
+    'there was an election': hasGrown('lockstep_raft_term'),
   };
   return Object.entries(checks).flatMap(([failure, hasFailed]) => (hasFailed ? [`${name}: ${failure}`] : []));
 }
