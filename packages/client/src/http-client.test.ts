@@ -295,3 +295,18 @@ test("relays a request past a sealed node, in the client's namespace unless it n
 test('refuses an empty CA file, with which Node.js would trust its built-in CAs', () => {
   expect(() => createClient(['127.0.0.1:1'], { caFile: '/dev/null' })).toThrow('/dev/null has no PEM certificate');
 });
+
+test.each([200, 302, 400, 401, 403, 404])(
+  "takes a load balancer's page with status %i for an outage",
+  async (status) => {
+    const servePage = (headers: object): Promise<string> =>
+      startServer((_, response) =>
+        response.writeHead(status, { 'Content-Type': 'text/html; charset=utf-8', ...headers }).end('<h1>Sorry</h1>'),
+      );
+    const read = (...addresses: string[]) => createClient(addresses, { attemptsMax: 2 }).request('read', 'a');
+    const balancer = await servePage({});
+    expect(await read(balancer)).toMatchObject({ kind: 'refused', code: 'unavailable' });
+    expect(await read(balancer, await startServer(ok))).toMatchObject({ data: { a: 1 } });
+    expect(await read(await servePage({ 'X-Lockstep-Epoch': 'c:0' }))).not.toMatchObject({ code: 'unavailable' });
+  },
+);

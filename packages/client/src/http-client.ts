@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { parseResponseJson } from './parse-json.ts';
 import { listAddresses } from './address-selector.ts';
 import { loadTlsMaterial, parseAddress, reloadCaPem } from './addresses.ts';
@@ -215,7 +216,9 @@ export function parseResponse<Data>(
   // sys/health uses non-2xx statuses to report the node's state. On other paths, such a status without Vault's JSON
   // envelope is a failure, possibly from a proxy.
   if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
-    return toFailedAttempt(statusToErrorCode(status), [`${address.text} returned status ${status}`], {});
+    return toFailedAttempt(inferErrorCode(status, headers), [`${address.text} returned status ${status}`], {});
+  if (isForeignPage(headers))
+    return { kind: 'unknown', message: `${address.text} returned a web page instead of an API response` };
   return {
     kind: 'applied',
     data: (isEnveloped ? (parsed.data ?? {}) : parsed) as Data,
@@ -277,6 +280,20 @@ function toFailedAttempt(
   const message = errors.join('; ').replaceAll('\n* ', '; ') || code;
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message };
   return { kind: 'refused', code, message, ...details };
+}
+
+/**
+ * Infers the error code of a response that is not in the API's format. A load balancer's 403 or 404 says nothing about a token,
+ * a lease or a secret, so it counts as an outage. Only a node sends the epoch.
+ */
+function inferErrorCode(status: number, headers: IncomingHttpHeaders): ErrorCode {
+  const code = statusToErrorCode(status);
+  return !(epochHeader in headers) && ['denied', 'not-found', 'invalid-input'].includes(code) ? 'unavailable' : code;
+}
+
+/** A maintenance or sign-in page can have the status 200, and would be read as a secret without fields. */
+function isForeignPage(headers: IncomingHttpHeaders): boolean {
+  return !(epochHeader in headers) && headers['content-type']?.startsWith('text/html') === true;
 }
 
 /** Infers the error code of a response that lacks one, such as a proxy error or an HTTP parse error. */

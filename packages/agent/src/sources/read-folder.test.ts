@@ -8,11 +8,11 @@ import { readFolder } from './read-folder.ts';
 it.each([
   ['a secret', [{ keys: ['a', 'b'] }, { key: 'value' }]],
   ['a subfolder', [{ keys: ['a/'] }]],
-])('fails if a load balancer responds with 404 from the request for %s on', async (_, responses) => {
+])('fails if the mount is disabled from the request for %s on', async (_, responses) => {
   const remaining = [...responses];
   const server = createServer((_request, response) => {
     const data = remaining.shift();
-    if (data === undefined) response.writeHead(404).end('404 page not found');
+    if (data === undefined) response.writeHead(404, { 'Content-Type': 'application/json' }).end('{"errors":[]}');
     else response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ request_id: 'a', data }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
