@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
-import { parseAddress } from './addresses.ts';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { loadCaPem, parseAddress } from './addresses.ts';
 
 test.each([
   ['127.0.0.1:8202', { host: '127.0.0.1', port: 8202, isPlain: false, isIp: true }],
@@ -15,3 +18,28 @@ test.each(['', 'a:0', 'a:65536', 'ftp://a:1', 'https://user@a:1', 'https://a:1/p
     expect(() => parseAddress(text, 8200)).toThrow('address must be like');
   },
 );
+
+const certificate = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----';
+
+function createCaFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-ca-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, 'below'));
+  writeFileSync(join(folder, 'below/ca.pem'), certificate);
+  return folder;
+}
+
+test('reads a CA folder that has a link to itself', () => {
+  const caFile = createCaFolder();
+  symlinkSync('.', join(caFile, 'loop'));
+  expect(loadCaPem({ caFile })).toBe(certificate);
+});
+
+test.each([
+  [2_000, 0],
+  [3, 3 * 1024 * 1024],
+])('refuses a CA folder with %i more files of %i bytes', (count, bytes) => {
+  const caFile = createCaFolder();
+  for (let index = 0; index < count; index++) writeFileSync(join(caFile, `${index}`), Buffer.alloc(bytes));
+  expect(() => loadCaPem({ caFile })).toThrow('name a folder that has only CA certificates');
+});

@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { opendirSync, readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { ClientOptions } from './client.ts';
+import { caFolderBytesMax, caFolderEntriesMax } from './limits.ts';
 
 export interface Address {
   /** The address exactly as the caller supplied it. */
@@ -38,13 +39,34 @@ export function loadCaPem(options: Pick<ClientOptions, 'caPem' | 'caFile'>): str
 /** Reads a file, or the certificates of all files below a folder, as for Vault's `VAULT_CAPATH`. */
 function readCaPath(path: string): string {
   if (!statSync(path).isDirectory()) return readFileSync(path, 'utf8');
-  const certificates = readdirSync(path, { recursive: true, encoding: 'utf8' })
-    .map((name) => join(path, name))
-    .filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile())
-    .flatMap(
-      (file) => readFileSync(file, 'utf8').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
-    );
+  const certificates = listCaFiles(path).flatMap(
+    (file) => readFileSync(file, 'utf8').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
+  );
   return [...new Set(certificates)].join('\n');
+}
+
+/** Follows links to files, but not links to folders, which can form a cycle. */
+function listCaFiles(path: string): readonly string[] {
+  const folder = opendirSync(path, { recursive: true });
+  const files: string[] = [];
+  let [entryCount, bytes] = [0, 0];
+  try {
+    for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
+      const file = join(entry.parentPath, entry.name);
+      const stats = statSync(file, { throwIfNoEntry: false });
+      // A file in /proc has the size 0, however much it yields.
+      const size = stats?.isFile() === true ? stats.size : 0;
+      if (size > 0) files.push(file);
+      bytes += size;
+      if (++entryCount > caFolderEntriesMax || bytes > caFolderBytesMax)
+        throw new Error(
+          `${path} has more than ${caFolderEntriesMax} entries or ${caFolderBytesMax} bytes; name a folder that has only CA certificates`,
+        );
+    }
+    return files;
+  } finally {
+    folder.closeSync();
+  }
 }
 
 /** Reads the CA certificates again. Returns undefined if the file is missing, is being written, or can be read only once. */

@@ -31,3 +31,6 @@ export const connectBackoffMsInitial = 1_000;
 export const trackedClustersMax = 8;
 /** Time limit for a proxy's tunnel and the TLS handshake in it. It equals Go's limit for a handshake. */
 export const tunnelTimeoutMs = 10_000;
+/** Limits of a folder of CA certificates, which is read for each new connection. They fit a system's trust store several times. */
+export const caFolderEntriesMax = 2_000;
+export const caFolderBytesMax: number = 8 * 1024 * 1024;
