@@ -10,12 +10,14 @@ const consequence =
  * Checks that an account would not own what it creates in the connection's database. It reads only the catalog.
  *
  * @returns A warning, if the account may create objects only through a grant to PUBLIC or on the database. Accounts that create
- * nothing commonly have these; before PostgreSQL 15, every account does.
+ * nothing commonly have these; before PostgreSQL 15, every account does. Also a warning if the catalog cannot be read.
  * @throws {LockstepError} `failed-precondition` if the account was granted CREATE on a schema, and its sessions assume no other role.
  */
 export async function checkOwnership(session: SqlSession, username: string): Promise<string | undefined> {
   const [found] = await ignoreIfForbidden(queryCatalog(session, findCreatePrivilegesSql, username));
-  if (found === undefined || found['assumes_role'] === true) return undefined;
+  if (found === undefined)
+    return `ownership was not checked, because the catalog is unreadable or has no role "${username}"; the connection's user needs SELECT on pg_roles, pg_namespace, pg_database and pg_db_role_setting`;
+  if (found['assumes_role'] === true) return undefined;
   const { granted_schema: granted, usable_schema: usable } = found;
   const describe = (schema: string): string =>
     `the account can create tables in the schema "${schema}". ${consequence}`;

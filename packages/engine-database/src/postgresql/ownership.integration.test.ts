@@ -108,3 +108,9 @@ test('a test of the role warns about privileges that accounts commonly have with
   onTestFinished(async () => void (await server.query('REVOKE CREATE ON SCHEMA public FROM PUBLIC')));
   expect(await tryRole(create)).toMatchObject(warns('can create tables in the schema "public"'));
 });
+
+test('a test of the role warns if it cannot read the catalog', async () => {
+  await server.query('REVOKE SELECT ON pg_db_role_setting FROM PUBLIC');
+  onTestFinished(async () => void (await server.query('GRANT SELECT ON pg_db_role_setting TO PUBLIC')));
+  expect(await tryRole(member)).toMatchObject({ warnings: [expect.stringContaining('ownership was not checked')] });
+});
