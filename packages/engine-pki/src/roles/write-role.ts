@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { requireTemplateSupport } from '@lockstep/contract/identity-template';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
@@ -55,6 +56,7 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
 function saveRole(call: Call, name: string, request: Role): Decision<PkiFact> {
   const { state } = call;
   if (request.serial_number_source === 'json') requireFactVersion(call, 6, 'serial_number_source');
+  requireTemplateSupport(call, [...request.allowed_domains, ...request.allowed_uri_sans]);
   // `no_store` turns off `generate_lease`, because revoking a lease requires the stored certificate.
   const role = { ...checkRole(normalizeRole(request)), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [

@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
+import { requireTemplateSupport } from '@lockstep/contract/identity-template';
 import { memoizeParser } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcRoleStorageKey, oidcRolePrefix } from '../keys.ts';
@@ -41,6 +42,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
     template: input.template === undefined ? (before?.template ?? '') : validateClaimsTemplate(input.template),
     ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };
+  requireTemplateSupport(call, [role.template]);
   if (role.key === '') throw new LockstepError('invalid-input', 'the key parameter is required');
   const key = findSigningKey(call, role.key);
   if (key === undefined) throw new LockstepError('invalid-input', `cannot find key "${role.key}"`);
