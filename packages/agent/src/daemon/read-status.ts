@@ -19,7 +19,10 @@ export async function readAgentStatus(
   for (;;) {
     const body = await callAgent(join(directory, privateDirectoryName), 'GET', '/status');
     const status: AgentStatus | undefined = body === undefined ? undefined : JSON.parse(body);
-    const workloads = status?.workloads.filter(({ name }) => names.length === 0 || names.includes(name)) ?? [];
+    const workloads = (status?.workloads ?? [])
+      .filter(({ name }) => names.length === 0 || names.includes(name))
+      // An older agent, which runs until it is restarted after an upgrade, lists no files.
+      .map((workload) => ({ ...workload, files: workload.files ?? [] }));
     const isReady =
       status !== undefined && workloads.length >= new Set(names).size && workloads.every((one) => one.isReady);
     if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };
