@@ -19,7 +19,7 @@ export interface ApiProxyOptions extends ApiProxySpec, Pick<Upstream, 'session'>
 
 /** Passes a workload's API requests on to the cluster, with the workload's token. */
 export class ApiProxy {
-  readonly #context: Pick<AgentContext, 'connection' | 'socketTable'>;
+  readonly #context: Pick<AgentContext, 'connection' | 'socketTable' | 'proxyQueue'>;
   readonly #options: ApiProxyOptions;
   readonly #connections = new Set<Socket>();
   readonly #unverified = new Set<Socket>();
@@ -29,7 +29,7 @@ export class ApiProxy {
   #closeSocket: (() => Promise<void>) | undefined;
   #portListener: Server | undefined;
 
-  constructor(context: Pick<AgentContext, 'connection' | 'socketTable'>, options: ApiProxyOptions) {
+  constructor(context: Pick<AgentContext, 'connection' | 'socketTable' | 'proxyQueue'>, options: ApiProxyOptions) {
     this.#context = context;
     this.#options = options;
   }
@@ -86,7 +86,7 @@ export class ApiProxy {
     if (this.#connections.size >= connectionsMax) return void socket.destroy();
     this.#connections.add(socket.once('close', () => this.#connections.delete(socket)));
     this.#relay ??= openHttpRelay(this.#context.connection);
-    this.#serve ??= createProxyServer({ ...this.#options, relay: this.#relay });
+    this.#serve ??= createProxyServer({ ...this.#options, relay: this.#relay }, this.#context.proxyQueue);
     await this.#serve(socket);
   }
 }

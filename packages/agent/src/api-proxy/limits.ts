@@ -6,6 +6,8 @@ export const connectionsMax = 128;
 export const unverifiedConnectionsMax = 128;
 /** Maximum requests whose body or response is in memory. Other requests wait. */
 export const activeRequestsMax = 8;
+/** Maximum active requests of all workloads, besides one for each. That one keeps slow clients from blocking other workloads. */
+export const sharedRequestsMax = 16;
 /** Maximum size of a request's body, as on a node. */
 export const bodyBytesMax: number = 1.5 * 1024 * 1024;
 /** Maximum size of a response's body. With `activeRequestsMax`, it bounds the memory that a workload can make the agent use. */

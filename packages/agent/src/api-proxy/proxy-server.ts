@@ -14,10 +14,13 @@ import { formatRefusal, forwardRequest, type ProxyResponse, type Upstream } from
 import { activeRequestsMax, bodyBytesMax, bodyChunksMax, idleTimeoutMs, requestChargeBytes } from './limits.ts';
 import { findRefusal } from './request-rules.ts';
 
+/** Runs `work` in its turn, unless `signal` aborts first. */
+type Admit = (signal: AbortSignal, work: () => Promise<void>) => Promise<void>;
+
 /** Returns a function that serves HTTP on a paused connection of the workload. */
-export function createProxyServer(upstream: Upstream): (socket: Socket) => Promise<void> {
+export function createProxyServer(upstream: Upstream, sharedQueue: FairQueue): (socket: Socket) => Promise<void> {
   const pacer = new InputPacer();
-  const queue = new FairQueue(activeRequestsMax);
+  const admit = createAdmission(sharedQueue);
   const lastResponses = new WeakMap<Socket, ServerResponse>();
   const server = createServer({ keepAliveTimeout: idleTimeoutMs }, (request, response) => {
     notifyCustomVerbSocketOfRequest(request, response);
@@ -26,7 +29,7 @@ export function createProxyServer(upstream: Upstream): (socket: Socket) => Promi
     // No Vault client pipelines requests, and each would wait in memory.
     if (lastResponses.get(socket)?.writableEnded === false) return void socket.destroy();
     lastResponses.set(socket, response);
-    serveRequest(upstream, queue, request, response).catch(() => socket.destroy());
+    serveRequest(upstream, admit, request, response).catch(() => socket.destroy());
   });
   server.timeout = idleTimeoutMs;
   return async (socket) => {
@@ -35,9 +38,19 @@ export function createProxyServer(upstream: Upstream): (socket: Socket) => Promi
   };
 }
 
+/** A request never waits in the shared queue, where it would depend on the clients of other workloads. */
+function createAdmission(shared: FairQueue): Admit {
+  const [active, reserved] = [new FairQueue(activeRequestsMax), new FairQueue(1)];
+  return (signal, work) => {
+    const getSignal = (): AbortSignal => signal;
+    const selectQueue = (): FairQueue => (!reserved.hasRoom && shared.hasRoom ? shared : reserved);
+    return active.run(undefined, getSignal, () => selectQueue().run(undefined, getSignal, work));
+  };
+}
+
 async function serveRequest(
   upstream: Upstream,
-  queue: FairQueue,
+  admit: Admit,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -61,7 +74,7 @@ async function serveRequest(
     // The response is in memory until the client has read it.
     if (!signal.aborted) await once(signal, 'abort');
   };
-  await queue.run(undefined, () => signal, forward).finally(() => connection.off('close', abort));
+  await admit(signal, forward).finally(() => connection.off('close', abort));
 }
 
 /** Returns undefined if the body is too large, and then discards the rest. */

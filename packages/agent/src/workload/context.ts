@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { Client } from '@lockstep/client/client';
 import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
+import { sharedRequestsMax } from '../api-proxy/limits.ts';
 import { SocketTable } from '../api-proxy/socket-table.ts';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
@@ -41,6 +42,8 @@ export interface AgentContext extends AgentContextOptions {
   readonly changes: ChangeFeeds;
   readonly reports: BundleReports;
   readonly socketTable: SocketTable;
+  /** Admits the concurrent requests of all API proxies. */
+  readonly proxyQueue: FairQueue;
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
@@ -60,5 +63,6 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),
     socketTable: new SocketTable(),
+    proxyQueue: new FairQueue(sharedRequestsMax),
   };
 }

@@ -13,13 +13,17 @@ export class FairQueue {
     return this.#running === 0;
   }
 
+  get hasRoom(): boolean {
+    return this.#running < this.#runningMax;
+  }
+
   /** Returns the result of `work`, or undefined if it would have to wait beyond the abort of the signal. */
   async run<Result>(
     owner: unknown,
     getSignal: () => AbortSignal,
     work: () => Promise<Result>,
   ): Promise<Result | undefined> {
-    if (this.#running < this.#runningMax) this.#running += 1;
+    if (this.hasRoom) this.#running += 1;
     else if (!(await this.#waitForTurn(owner, getSignal()))) return undefined;
     try {
       return await work();
