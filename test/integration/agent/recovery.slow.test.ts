@@ -181,3 +181,15 @@ it('trusts a CA that is added to its file after the start, and no longer one tha
   replaceCertificate(next);
   await machine.waitFor(() => machine.findItem('orders', 'key')?.error?.includes('self-signed') === true);
 });
+
+it("divides the limit of secrets among a workload's folders", async () => {
+  const names = Array.from({ length: 63 }, (_, index) => `${index}`);
+  await Promise.all(names.map((name) => cluster.write(`secret/data/shared/0/${name}`, { data: {} })));
+  const buildFiles = (count: number): JsonObject =>
+    Object.fromEntries(names.slice(0, count).map((name) => [name, { from: `secret/shared/${name}/`, format: 'json' }]));
+  const machine = await createMachine('folders');
+  await machine.start({ orders: { files: buildFiles(8) }, billing: { files: buildFiles(1) } });
+  await machine.waitUntilReady('billing');
+  await machine.waitFor(() => machine.has('orders/0') || machine.findItem('orders', '0')?.error !== undefined);
+  expect(machine.findItem('orders', '0')?.error).toContain('more than 62 secrets');
+});

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import {
   builtInNames,
+  countFolders,
   type FileFormat,
   type FileSource,
   type FileSpec,
@@ -68,10 +69,7 @@ export function parseFiles(files: Setting, workload: FilesOptions): readonly Fil
 function checkSourceCounts(files: Setting, sources: readonly FileSource[]): void {
   if (new Set(sources.map((source) => JSON.stringify(source))).size > sourcesPerWorkloadMax)
     files.fail(`must have at most ${sourcesPerWorkloadMax} different sources`);
-  const folders = sources.flatMap((source) =>
-    source.kind === 'secret' && source.path.endsWith('/') ? source.path : [],
-  );
-  if (new Set(folders).size > foldersPerWorkloadMax)
+  if (countFolders(sources) > foldersPerWorkloadMax)
     files.fail(`must have at most ${foldersPerWorkloadMax} different folders as sources`);
 }
 

@@ -58,3 +58,8 @@ export const builtInNames = {
 export function isValidFileName(name: string): boolean {
   return /^(?!\.\.)(?!\.$)[\w.@+-]{1,128}$/.test(name);
 }
+
+/** Returns the number of different KV folders among the sources. */
+export function countFolders(sources: readonly FileSource[]): number {
+  return new Set(sources.flatMap((one) => (one.kind === 'secret' && one.path.endsWith('/') ? one.path : []))).size;
+}

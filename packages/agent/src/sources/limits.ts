@@ -6,5 +6,5 @@ export const pollJitterFraction = 0.2;
 export const staticRotationDelayMs = 1_000;
 /** Maximum replaced leases that a source remembers in order to revoke them. Older ones expire by themselves. */
 export const replacedLeasesMax = 16;
-/** Maximum secrets and subfolders below a folder. Each costs a request, and an audit line, at every read of the folder. */
+/** Maximum secrets and subfolders below all folders of a workload. Each costs a request, and an audit line, at every refresh. */
 export const folderEntriesMax = 500;

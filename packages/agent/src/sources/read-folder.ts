@@ -5,6 +5,7 @@ import { folderEntriesMax } from './limits.ts';
 import { readSecret, type SecretLocation, type SecretResponse } from './read-secret.ts';
 
 type Requester = Pick<Client, 'request'>;
+type ReadOptions = Parameters<typeof readSecret>[2] & { readonly folderCount?: number | undefined };
 
 /**
  * Reads all secrets below a folder of a KV mount, except the deleted ones. It never returns only some of them.
@@ -15,13 +16,13 @@ type Requester = Pick<Client, 'request'>;
 export async function readFolder(
   client: Requester,
   folder: SecretLocation,
-  options: Parameters<typeof readSecret>[2],
+  options: ReadOptions,
 ): Promise<SecretResponse> {
   const { path, apiPath, listPath, engine } = folder;
   if (listPath === undefined) throw refuse('only a path in a KV mount can end with a slash');
   const secrets = new Map<string, JsonObject>();
   let bytes = 0;
-  const names = await listSecrets(client, listPath, options.signal);
+  const names = await listSecrets(client, listPath, options);
   for (const name of names) {
     try {
       const { fields } = await readSecret(client, { path: path + name, apiPath: apiPath + name, engine }, options);
@@ -33,16 +34,21 @@ export async function readFolder(
     }
     if (bytes > secretsBytesMax) throw refuse(`the folder's secrets have more than ${secretsBytesMax} bytes`);
   }
-  // A disabled mount, or a load balancer without nodes, also responds with "not found". The second listing then fails.
-  if (secrets.size < names.length || names.length === 0) await listSecrets(client, listPath, options.signal);
+  // A disabled mount also responds with "not found". The second listing then fails.
+  if (secrets.size < names.length || names.length === 0) await listSecrets(client, listPath, options);
   return { fields: Object.fromEntries(secrets), lease: undefined, rotationDelayMs: undefined };
 }
 
 async function listSecrets(
   client: Requester,
   listPath: string,
-  signal: AbortSignal | undefined,
+  { signal, folderCount = 1 }: ReadOptions,
 ): Promise<readonly string[]> {
+  const entriesMax = Math.floor(folderEntriesMax / folderCount);
+  const reason =
+    folderCount === 1
+      ? ''
+      : `; the workload's ${folderCount} folders get equal parts of ${folderEntriesMax}, so use fewer`;
   const entries = [''];
   // The loop also visits the subfolders that it appends.
   for (const entry of entries) {
@@ -56,8 +62,8 @@ async function listSecrets(
     }
     if (outcome.kind !== 'applied') throw new RequestError(outcome);
     const keys = Array.isArray(outcome.data['keys']) ? outcome.data['keys'] : [];
-    if (entries.length - 1 + keys.length > folderEntriesMax)
-      throw refuse(`the folder has more than ${folderEntriesMax} secrets and subfolders`);
+    if (entries.length - 1 + keys.length > entriesMax)
+      throw refuse(`the folder has more than ${entriesMax} secrets and subfolders${reason}`);
     entries.push(...keys.map((key) => `${entry}${key}`));
   }
   return entries.filter((entry) => entry !== '' && !entry.endsWith('/')).sort();

@@ -48,6 +48,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly changes?: WatchChanges | undefined;
   /** Average interval between reads of a secret that has no lease, and longest one between lookups of a lease. Defaults to one minute. */
   readonly pollIntervalMs?: number | undefined;
+  /** The number of folders that share the limit of secrets. Defaults to 1. */
+  readonly folderCount?: number | undefined;
   /** The result of `save`. Its lease is used if it is still valid and the client has the same token. */
   readonly saved?: Secret | undefined;
   /** Cancels `openSource`, except while a lease may be created. */
@@ -303,14 +305,14 @@ export class Source {
   }
 
   async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {
-    const { path, now, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    const { path, now, folderCount, pollIntervalMs = pollIntervalMsDefault } = this.#options;
     const location = this.#location ?? (await locateSecret(this.#client, path, signal));
     signal?.throwIfAborted();
     const sentAtMs = now();
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.
     this.#location = undefined;
     const read = path.endsWith('/') ? readFolder : readSecret;
-    const response = await read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
+    const response = await read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount });
     const { fields, lease, version, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];

@@ -5,7 +5,7 @@ import { requestCertificate } from '../certificates/pki-certificate.ts';
 import { RenewalSchedule } from '../certificates/renewal-schedule.ts';
 import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
 import { mintJwtSvid } from '../certificates/svid-minter.ts';
-import type { CertificateRequest, FileSource } from '../files/file-spec.ts';
+import { type CertificateRequest, countFolders, type FileSource } from '../files/file-spec.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../socket/identity.ts';
 import type { WatchChanges } from '../sources/source.ts';
@@ -92,7 +92,9 @@ export class WorkloadCredentials {
     this.#changes = context.changes.getWatcher(minter);
     this.bundleHolder = context.reports.openHolder(minter, plan.kind === 'own' ? options.name : context.hostName);
     if (spiffe !== undefined) this.#startSvid(spiffe);
-    for (const source of files.flatMap(({ sources }) => sources)) this.#startSource(source);
+    const sources = files.flatMap((file) => file.sources);
+    const folderCount = countFolders(sources);
+    for (const source of sources) this.#startSource(source, folderCount);
     this.retired = new RetiredCredentials({
       initial: saved === undefined ? [] : this.#listUnused(saved),
       clients: { client: context.client, host: minter, workload: reader },
@@ -195,13 +197,14 @@ export class WorkloadCredentials {
     });
   }
 
-  #startSource(source: FileSource): void {
+  #startSource(source: FileSource, folderCount: number): void {
     const key = getSourceKey(source);
     if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
     if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
     const secret = new SavedSecret(this.#context, {
       client: this.#sessions.reader,
       path: source.path,
+      folderCount,
       changes: this.#changes,
       checkFields: (fields) => this.#reserveBytes(key, fields),
       saved: this.#resumed.secrets[key],

@@ -15,6 +15,7 @@ export interface SecretState {
 export interface SavedSecretOptions {
   readonly client: SourceClient;
   readonly path: string;
+  readonly folderCount: number;
   readonly changes: WatchChanges;
   readonly checkFields: (fields: JsonObject) => void;
   readonly saved: SecretState | undefined;
@@ -42,6 +43,7 @@ export class SavedSecret {
         path,
         signal,
         now: context.now,
+        folderCount: options.folderCount,
         changes: options.changes,
         checkFields: options.checkFields,
         pollIntervalMs: context.refreshIntervalMs,
