@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -399,6 +399,7 @@ describe('lockstep run -login', () => {
 
 describe('lockstep run in CI', () => {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
+  const masks = '\n::add-mask::50%250A\n::add-mask::::error::second\n';
   function signJwt(aud: string | null): string {
     const parts = [{ alg: 'RS256' }, { sub: 'job', aud, exp: Math.floor(Date.now() / 1_000) + 120 }];
     const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
@@ -407,6 +408,7 @@ describe('lockstep run in CI', () => {
 
   beforeAll(async () => {
     await cluster.write('secret/data/ci', { data: { KEY: '50%0A\r\n\n::error::second' } });
+    symlinkSync('/bin/sh', join(folder, 'Runner.Worker'));
     await cluster.write('sys/auth/jwt', { type: 'jwt' });
     await cluster.write('auth/jwt/config', {
       jwt_validation_pubkeys: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
@@ -437,19 +439,32 @@ describe('lockstep run in CI', () => {
     await once(server.listen(port, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
     const runJob = (keys: string, token: string) =>
-      run(`-env secret/ci -login github-actions,${keys}`, 'echo started', {
+      run(`-mask -env secret/ci -login github-actions,${keys}`, 'echo started', {
         GITHUB_ACTIONS: 'true',
         ACTIONS_ID_TOKEN_REQUEST_URL: `http://127.0.0.1:${port}/token?api-version=2.0`,
         ACTIONS_ID_TOKEN_REQUEST_TOKEN: token,
       }).ended;
-    const error = '::add-mask::50%250A\n::add-mask::::error::second\n';
-    expect(await runJob('role=ci', 'job')).toEqual({ status: 0, out: 'started\n', error });
+    expect(await runJob('role=ci', 'job')).toEqual({ status: 0, out: 'started\n', error: masks });
     expect(await runJob('role=ci,audience=other', 'job')).toMatchObject({ status: 2, out: '' });
     expect(await runJob('role=ci', 'other')).toMatchObject({ status: 2, error: expect.stringContaining('status 401') });
   });
 
+  const notMasked = expect.stringMatching(/^lockstep: the values are not masked.*\nstarted$/);
+
+  it.each([
+    ['./Runner.Worker', '$RUN 2>&1 | tee log', `${masks}started`],
+    ['./Runner.Worker', 'printf unfinished; $RUN > log 2>&1; true', `unfinished${masks.trimEnd()}`],
+    ['./Runner.Worker', 'exec > >(tee log) 2>&1; $RUN', notMasked],
+    ['sh', '$RUN 2>&1 | tee log', notMasked],
+  ])('sends masks only to the runner, if %s starts the step %s', async (parent, STEP, out) => {
+    const variables = { GITHUB_ACTIONS: 'true', STEP, RUN: `node ${cli} run -env secret/ci -- echo started` };
+    const result = await startProgram(parent, ['-c', 'printf %s "$(bash -c "$STEP" 2>&1)"'], variables).ended;
+    expect(readFileSync(join(folder, 'log'), 'utf8')).not.toContain('second');
+    expect(result).toEqual({ status: 0, out, error: '' });
+  });
+
   it('writes no masks to a file, or with -no-mask', async () => {
-    const script = `node ${cli} run -env secret/ci -- true 2> log; cat log; node ${cli} run -no-mask -env secret/ci -- true`;
+    const script = `node ${cli} run -mask -env secret/ci -- true 2> log; cat log; node ${cli} run -no-mask -env secret/ci -- true`;
     const result = await startProgram('sh', ['-c', script], { GITHUB_ACTIONS: 'true' }).ended;
     expect(result).toEqual({
       status: 0,

@@ -18,6 +18,17 @@ export function listDescendants(pid: number): readonly ProcessIdentity[] {
   return all.filter((status) => status.pid !== pid && found.has(status.pid));
 }
 
+/** Finds the nearest ancestor that runs a program, and its child on the way to this process. Without /proc, there is none. */
+export function findAncestor(program: string): { readonly pid: number; readonly childPid: number } | undefined {
+  let child = readStatus('self');
+  while (child !== undefined) {
+    const parent = readStatus(String(child.parentPid));
+    if (parent?.program === program) return { pid: parent.pid, childPid: child.pid };
+    child = parent;
+  }
+  return undefined;
+}
+
 export function isRunning({ pid, startTime }: ProcessIdentity): boolean {
   const status = readStatus(String(pid));
   return status?.startTime === startTime && !status.isZombie;
@@ -37,6 +48,7 @@ export function hasTerminal(): boolean {
 }
 
 interface ProcessStatus extends ProcessIdentity {
+  readonly program: string;
   readonly parentPid: number;
   readonly isZombie: boolean;
   readonly hasTerminal: boolean;
@@ -53,6 +65,7 @@ function readStatus(name: string): ProcessStatus | undefined {
     return {
       pid: Number.parseInt(text, 10),
       startTime: fields[19] ?? '',
+      program: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')),
       parentPid: Number(parent),
       isZombie: state === 'Z',
       hasTerminal: terminal !== '0',

@@ -2,6 +2,7 @@ import { existsSync, fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { CommandResult } from '@lockstep/agent/run/command-process';
+import { formatMasks, writeToRunner } from '@lockstep/agent/run/github-masks';
 import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
 import type { RunLogin } from '@lockstep/agent/run/login-option';
 import { type Mapping, MappingError, parseMappings } from '@lockstep/agent/run/mappings';
@@ -29,7 +30,7 @@ interface RunFlags extends GlobalOptions {
   readonly stopTimeout?: string;
   readonly keepToken?: boolean;
   readonly login?: string;
-  readonly mask: boolean;
+  readonly mask?: boolean;
 }
 
 const mappingFileDefault = '.lockstep-env';
@@ -70,6 +71,10 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       '--keep-token',
       "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment",
     )
+    .option(
+      '--mask',
+      'in GitHub Actions: if the runner is not found, print the masks, which contain the values, to stderr',
+    )
     .option('--no-mask', 'in GitHub Actions: do not tell the runner to mask the values')
     .action(async (args: readonly string[], _options: object, self: Command) => {
       requireIntactCommand(args, self);
@@ -99,7 +104,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       connection: toConnection(settings),
       login,
       inheritance: { ...inherited, environment },
-      onValues: flags.mask && environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, terminal) : undefined,
+      onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,
       log,
       now: Date.now,
     });
@@ -119,16 +124,15 @@ async function parseLogin({ login }: RunFlags, { environment }: Terminal): Promi
   }
 }
 
-/**
- * Tells GitHub's runner to mask each line of the values. The runner reads workflow commands from both streams, and
- * stdout often goes to a file or a variable.
- */
-function mask(values: readonly string[], { printError }: Terminal): void {
+/** Tells GitHub's runner to mask the values. Only the user knows who else reads stderr, as `tee` does. */
+function mask(values: readonly string[], flags: RunFlags, { printError }: Terminal): void {
+  const commands = formatMasks(values);
+  if (flags.mask === false || writeToRunner(commands)) return;
   const stderr = fstatSync(2);
-  if (!stderr.isFIFO() && !stderr.isSocket())
-    return printError("lockstep: the values are not masked, because stderr does not go to GitHub's runner\n");
-  const lines = new Set(values.flatMap((value) => value.split(/[\r\n]/)).filter((line) => line.trim() !== ''));
-  for (const line of lines) printError(`::add-mask::${line.replaceAll('%', '%25')}\n`);
+  if (flags.mask === true && (stderr.isFIFO() || stderr.isSocket())) return printError(commands);
+  printError(
+    "lockstep: the values are not masked, because GitHub's runner was not found; use -mask, and do not redirect stderr\n",
+  );
 }
 
 /** Without `--`, the parser would take an argument such as `--namespace` away from the command. */
