@@ -113,6 +113,17 @@ it("is not ready if the account has ended with the host's token, and the host ca
   await machine.waitFor(() => findFile(machine, 'db')?.state === 'expired');
 });
 
+it('spends no limited use of a token on checks, and notices when the token ends', async () => {
+  const machine = await createMachine('limited', { token_num_uses: 5 });
+  const start = cluster.node.audited.length;
+  await machine.start({ orders: { files: { db: { from: await cluster.createRole('limited'), format: 'json' } } } });
+  await machine.waitFor(() => cluster.node.audited.slice(start).split('"type":"response"').length > 12);
+  const token = /"id":"([^"]+)"/.exec(machine.read('.agent/host/state'))?.[1];
+  expect(await cluster.write('auth/token/lookup', { token })).toMatchObject({ num_uses: 4 });
+  await cluster.write('auth/token/revoke', { token });
+  await machine.waitFor(() => findFile(machine, 'db')?.state === 'expired');
+});
+
 it.each([
   ['deleted', (path: string) => rmSync(join(path, 'key'))],
   ['edited', (path: string) => writeFileSync(join(path, 'key'), 'other')],

@@ -288,6 +288,21 @@ describe('lockstep run, when its credentials end,', () => {
     expect([status, error]).toEqual([2, expect.stringMatching(/cannot extend[^]*stopped, because the lease from/)]);
   });
 
+  it('spends only one limited use of a token on checks, and notices when the token ends', async () => {
+    const path = await cluster.createRole('limited');
+    const token = await cluster.createToken({
+      policies: [await cluster.createPolicy('limited', [path])],
+      num_uses: 20,
+    });
+    const { ended, waitFor } = run(`-restart -poll-interval 1s -env DB=${path}`, script, { LOCKSTEP_TOKEN: token });
+    await waitFor(/ready/);
+    const start = cluster.node.audited.length;
+    await expect.poll(() => cluster.node.audited.slice(start).split('"type":"response"').length).toBeGreaterThan(3);
+    expect(await cluster.write('auth/token/lookup', { token })).toMatchObject({ num_uses: 18 });
+    await cluster.write('auth/token/revoke', { token });
+    expect(await ended).toMatchObject({ status: 2 });
+  });
+
   it('keeps the command through an outage, and stops it after a revocation', async () => {
     const policies = [await cluster.createPolicy('revoked', ['secret/data/app'])];
     const token = await cluster.createToken({ policies, no_default_policy: true });

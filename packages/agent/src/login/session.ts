@@ -19,19 +19,24 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly savedToken?: Secret | undefined;
 }
 
+export interface Session extends AuthenticatedClient {
+  /** Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its leases. */
+  readonly hasUseLimit: () => boolean;
+}
+
 /**
  * Returns a client that logs in on first use, renews its token, and logs in again when the token nears its maximum TTL
  * or is revoked. `getToken` logs in at once. `close` keeps the token valid, and `logOut` revokes it with its leases.
  *
  * @param client - May be shared by many sessions. The caller must close it.
  */
-export function openSession(client: Client, options: SessionOptions): AuthenticatedClient {
+export function openSession(client: Client, options: SessionOptions): Session {
   const { connection, onError, onToken } = options;
   const login = addUnwrapping(client, options.login);
   const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
   let { savedToken } = options;
   const adoptGivenToken = createTokenAdopter(client);
-  const send = async (): Promise<Outcome> => {
+  const logIn = async (): Promise<Outcome> => {
     if (login.method === 'token') return await adoptGivenToken(await login.token());
     if (savedToken !== undefined) {
       const outcome = await adoptToken(client, savedToken.revealText());
@@ -53,7 +58,16 @@ export function openSession(client: Client, options: SessionOptions): Authentica
     const own = openHttpClient({ ...connection, certPem: await login.certificate(), keyPem: await login.key() });
     return await own.request(operation, target, ...rest).finally(own.close);
   };
-  const session = createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken });
+  let hasUseLimit = false;
+  const send = async (): Promise<Outcome> => {
+    const outcome = await logIn();
+    if (outcome.kind === 'applied') hasUseLimit = Boolean(outcome.auth?.['num_uses']);
+    return outcome;
+  };
+  const session = {
+    ...createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken }),
+    hasUseLimit: () => hasUseLimit,
+  };
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }
 
@@ -87,8 +101,8 @@ function createTokenAdopter(client: Client): (token: string) => Promise<Outcome>
 async function adoptToken(client: Client, token: string): Promise<Outcome> {
   const outcome = await client.request('read', 'auth/token/lookup-self', {}, { token });
   if (outcome.kind !== 'applied') return outcome;
-  const { ttl, renewable, expire_time: expiry } = outcome.data;
+  const { ttl, renewable, num_uses, expire_time: expiry } = outcome.data;
   // The TTL is rounded down, and 0 would mean that the token never expires.
   const ttlSeconds = typeof expiry === 'string' ? Math.max(1, Number(ttl)) : 0;
-  return { ...outcome, auth: { client_token: token, lease_duration: ttlSeconds, renewable } };
+  return { ...outcome, auth: { client_token: token, lease_duration: ttlSeconds, renewable, num_uses } };
 }

@@ -1,11 +1,10 @@
-import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
-import type { Client, ClientOptions } from '@lockstep/client/client';
+import type { Client, ClientOptions, Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import type { LoginMethod } from '../login/login-methods.ts';
-import { openSession } from '../login/session.ts';
+import { openSession, type Session } from '../login/session.ts';
 import type { Source, SourceClient } from '../sources/source.ts';
 import { credentialCheckIntervalMsDefault, credentialCheckIntervalMsMin } from './limits.ts';
 
@@ -26,7 +25,7 @@ export interface RunSessionOptions {
 export class RunSession {
   readonly #client: Client;
   readonly #options: RunSessionOptions;
-  readonly #login: AuthenticatedClient | undefined;
+  readonly #login: Session | undefined;
   /** The paths whose last renewal or replacement the cluster has refused. */
   readonly #refusedPaths = new Set<string>();
   #token: Secret | undefined;
@@ -34,7 +33,7 @@ export class RunSession {
   #tokenTtl: { readonly seconds: number; readonly expiresAtMs: number } | undefined;
   /** `unverified` until the token is known to have been valid. Vault denies the lookup of some valid tokens, too. */
   #tokenState: 'unverified' | 'valid' | 'expiring' | 'ended' = 'unverified';
-  #renewal: AuthenticatedClient | undefined;
+  #renewal: Session | undefined;
   #checks: RefreshLoop | undefined;
 
   constructor(client: Client, options: RunSessionOptions) {
@@ -57,11 +56,12 @@ export class RunSession {
    */
   async open(): Promise<SourceClient> {
     const login = this.#login;
-    if (login === undefined) return this.#client;
+    const hasUseLimit = (): boolean => (login ?? this.#renewal)?.hasUseLimit() === true;
+    if (login === undefined) return { ...this.#client, hasUseLimit };
     const token = await login.getToken();
     if (this.#options.restart !== undefined) return login;
     login.close();
-    return { request: (operation, path, data, given) => login.request(operation, path, data, { ...given, token }) };
+    return { request: (operation, path, data, given) => login.request(operation, path, data, { ...given, token }), hasUseLimit };
   }
 
   /** Starts the renewals and checks if the run still needs its token, which it does for leases and for restarts. */
@@ -103,7 +103,7 @@ export class RunSession {
     await this.#login?.logOut();
   }
 
-  get #relogin(): AuthenticatedClient | undefined {
+  get #relogin(): Session | undefined {
     return this.#options.restart && this.#login;
   }
 
@@ -142,10 +142,18 @@ export class RunSession {
     return Math.min(restart?.pollIntervalMs ?? credentialCheckIntervalMsDefault, ...delays);
   }
 
+  /** The lookup of a source's mount needs a valid token, but takes none of its limited uses. Only a denial needs a second request. */
+  async #lookUpToken(sources: ReadonlyMap<string, Source>): Promise<Outcome> {
+    const options = { token: this.#token?.revealText() ?? '' };
+    const [path] = sources.keys();
+    const outcome = await this.#client.request('read', `sys/internal/ui/mounts/${path}`, {}, options);
+    if (outcome.kind === 'applied' || isTransientFailure(outcome)) return outcome;
+    return await this.#client.request('read', 'auth/token/lookup-self', {}, options);
+  }
+
   /** Returns why the command cannot continue, if the token has ended. */
   async #checkToken(sources: ReadonlyMap<string, Source>): Promise<string | undefined> {
-    const token = this.#token?.revealText() ?? '';
-    const outcome = await this.#client.request('read', 'auth/token/lookup-self', {}, { token });
+    const outcome = await this.#lookUpToken(sources);
     if (outcome.kind === 'unknown') throw new RequestError(outcome);
     if (outcome.kind === 'applied' || outcome.subcode === 'policy') {
       if (this.#tokenState === 'unverified') this.#tokenState = 'valid';

@@ -1,6 +1,5 @@
 import { createHash, randomInt, randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import {
@@ -13,13 +12,14 @@ import {
 } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
 import type { Secret } from '@lockstep/contract/secret';
+import type { Session } from '../login/session.ts';
 import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
 import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
 import { readFolder } from './read-folder.ts';
 import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
-export type SourceClient = Pick<Client, 'request'> & Partial<Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>>;
+export type SourceClient = Pick<Client, 'request'> & Partial<Pick<Session, 'getToken' | 'getTokenSignal' | 'hasUseLimit'>>;
 
 /**
  * Calls `notify` whenever the secret at `apiPath`, such as `secret/data/app`, may have changed.
@@ -207,6 +207,7 @@ export class Source {
     const { lease } = this.#value;
     const isFixed = this.#activity.kind === 'extending' || this.#activity.kind === 'expiring';
     if ((isFixed || lease.owner === owner) && this.#options.now() < this.#renewAtMs) {
+      if (this.#client.hasUseLimit?.() === true) return this.#pickLeaseDelayMs();
       const delayMs = await this.#check(lease, signal);
       if (delayMs !== undefined) return delayMs;
     }

@@ -1,9 +1,8 @@
-import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
 import type { LoginMethod } from '../login/login-methods.ts';
-import { openSession } from '../login/session.ts';
+import { openSession, type Session } from '../login/session.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { refreshIntervalsPerTokenCheck, retiredCredentialsMax } from './limits.ts';
@@ -27,7 +26,7 @@ export interface SavedSessionOptions {
 
 /** A session that logs in at once, and can continue with its token in another process. */
 export class SavedSession {
-  readonly client: AuthenticatedClient & Required<HostSession>;
+  readonly client: Session & Required<HostSession>;
   readonly #context: AgentContext;
   readonly #loop: RefreshLoop;
   /** The current token is last. Earlier ones may still own leases that are in use. */
@@ -90,13 +89,17 @@ export class SavedSession {
     });
     const isLookupDue = this.#isLookupDue;
     this.#isLookupDue = true;
+    // The lookup of a mount takes none of a token's limited uses. It also replaces the lookups of that token's leases.
+    const [path, intervals] = this.client.hasUseLimit()
+      ? ['sys/internal/ui/mounts/auth/token', 1]
+      : ['auth/token/lookup-self', refreshIntervalsPerTokenCheck];
     if (isLookupDue) {
       // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default policy.
-      const outcome = await this.client.request('read', 'auth/token/lookup-self', {}, { signal });
+      const outcome = await this.client.request('read', path, {}, { signal });
       if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
         throw new RequestError(outcome);
     }
-    return pickRenewalDelayMs(2 * refreshIntervalsPerTokenCheck * this.#context.refreshIntervalMs);
+    return pickRenewalDelayMs(2 * intervals * this.#context.refreshIntervalMs);
   }
 
   /** A failed login does not show whether the previous token and its leases still work, so this method asks the cluster. */
