@@ -70,5 +70,6 @@ function decodeBase64(text: string): string | Buffer {
 function indent(text: string, width: unknown): string {
   if (typeof width !== 'number' || !Number.isInteger(width) || width < 0 || width > indentWidthMax)
     throw new TemplateError(`indent needs a number from 0 to ${indentWidthMax}`);
-  return text.replace(/\n(?=[^\n])/g, `\n${' '.repeat(width)}`);
+  // Each of these characters ends a line in YAML 1.1, so the text after it could otherwise add a setting.
+  return text.replace(/[\n\r\u0085\u2028\u2029](?=[^\n])/g, `$&${' '.repeat(width)}`);
 }

@@ -10,6 +10,8 @@ export const copiedLengthPerStep = 64;
 export const processedLengthPerStep = 16;
 /** Characters other than letters, digits and `_` that one step of a filter escapes. */
 export const escapedLengthPerStep = 2;
+/** Pairs of characters that one step of `contains` may compare. */
+export const searchComparisonsPerStep = 256;
 /** Cost of looking up a missing value, for which the engine creates an exception. */
 export const missingValueSteps = 32;
 /** Maximum argument of the filter `indent`, which multiplies the size of a text of empty lines. */

@@ -75,6 +75,8 @@ class StrictParser extends Parser {
     if (hasIgnoredText(node)) throw new TemplateError(syntaxProblem);
     if (node instanceof Output && isConstant(node.value))
       throw new TemplateError('the value is a constant; for a field with such a name, write it like ["empty"]');
+    if (node instanceof Output && node.value.initial.postfix.some(isOrOperator))
+      throw new TemplateError('"or" yields true or false; for a fallback value, use the filter default');
     if (node instanceof ForTag && Object.keys(node.hash.hash).length > 0)
       throw new TemplateError('a loop takes no options, such as limit');
     for (const argument of node.arguments?.() ?? []) {
@@ -129,3 +131,5 @@ function isConstant({ initial: { postfix } }: Value): boolean {
     postfix.every((token) => TypeGuards.isLiteralToken(token) || TypeGuards.isNumberToken(token))
   );
 }
+
+const isOrOperator = (token: Token): boolean => TypeGuards.isOperatorToken(token) && token.operator === 'or';

@@ -23,6 +23,7 @@ describe('parsing', () => {
     ['{{ t.a | default: "hunter2" }}', '"t" is not a source; the sources are s'],
     ['{% if s[t] %}{% endif %}', '"t" is not a source'],
     ['{{ s.a, s.b }}', 'not valid Liquid'],
+    ['{{ s.a or "hunter2" | yaml }}', '"or" yields true or false'],
     ['{{ }}', 'not valid Liquid'],
     ...['empty', 'true', '1', 'blank | json'].map((text) => [`{{ ${text} }}`, 'is a constant']),
     ['{{ s.a hunter2', 'not valid Liquid'],
@@ -109,6 +110,10 @@ describe('rendering', () => {
     expect(() => renderFields('{{ size }}')).toThrow('size is missing; the secret has');
   });
 
+  it.each(['\r', '\r\n', '\u0085', '\u2028', '\u2029'])('indents after %j, which ends a line in YAML 1.1', (end) => {
+    expect(render('{{ s.a | indent: 2 }}', { a: `a${end}admin: true` })).toBe(`a${end}  admin: true`);
+  });
+
   it('does not evaluate a value', () => {
     expect(render('{{ s.a }}', { a: '{{ s.b }}', b: 'c' })).toBe('{{ s.b }}');
   });
@@ -154,6 +159,7 @@ describe('limits', () => {
     ['missing values', loop('{% if s.a or s.b or s.c %}{% endif %}')],
     ['long keys', loop('{% if s[s.long] %}{% endif %}')],
     ['searches', loop('{% if s.long contains "=a" %}{% endif %}')],
+    ['a search for a long text', `{% if s.long contains "${'='.repeat(3_000)}a${'='.repeat(3_000)}" %}{% endif %}`],
     ['comparisons of lists', loop('{% if s.list == s.list %}{% endif %}')],
     ['comparisons of objects', loop('{% if s.many == empty %}{% endif %}')],
     ['objects as JSON', loop('{% assign b = s.many | json %}')],

@@ -25,6 +25,7 @@ import {
   escapedLengthPerStep,
   missingValueSteps,
   processedLengthPerStep,
+  searchComparisonsPerStep,
   templateStepsMax,
 } from './limits.ts';
 import { parseTemplate } from './parse-template.ts';
@@ -76,6 +77,9 @@ function createEngine(budget: Budget): Liquid {
     const isLogical = ['and', 'or', 'not'].includes(name);
     operators[name] = (left: unknown, right: Context, context: Context) => {
       budget.spendOn(isLogical ? [''] : [left, right], processedLengthPerStep);
+      // In the worst case, a search compares the whole pattern at each position of the text.
+      if (name === 'contains' && (typeof left === 'string' || Buffer.isBuffer(left)))
+        budget.spend((left.length * String(toValue(right)).length) / searchComparisonsPerStep);
       return operate(left, right, context);
     };
   }
