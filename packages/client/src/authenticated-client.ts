@@ -136,15 +136,17 @@ class Session {
 
   /** Discards the token and returns true if `outcome` is a denial because the token has expired or was revoked. */
   async #discardIfInvalid(token: string, outcome: Outcome<unknown>, { signal }: CallOptions): Promise<boolean> {
-    if (!isDenied(outcome)) return false;
+    if (!isTokenInDoubt(outcome)) return false;
     // Look up the token to find out why it was denied. The lookup succeeds if the token is valid and only lacks a
     // permission.
-    if (!isDenied(await this.#client.request('read', 'auth/token/lookup-self', {}, { token, signal }))) return false;
+    if (!isTokenInDoubt(await this.#client.request('read', 'auth/token/lookup-self', {}, { token, signal })))
+      return false;
     this.#token.invalidate(token);
     return true;
   }
 }
 
-function isDenied(outcome: Outcome<unknown>): boolean {
-  return outcome.kind === 'refused' && outcome.code === 'denied';
+/** A policy's denial shows that the token is valid. */
+function isTokenInDoubt(outcome: Outcome<unknown>): boolean {
+  return outcome.kind === 'refused' && outcome.code === 'denied' && outcome.subcode !== 'policy';
 }
