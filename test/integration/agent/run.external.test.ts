@@ -303,6 +303,18 @@ describe('lockstep run, when its credentials end,', () => {
     expect(await ended).toMatchObject({ status: 2 });
   });
 
+  it("starts nothing if the lookup at the start takes the token's last use", async () => {
+    const path = await cluster.createRole('spent');
+    const LOCKSTEP_TOKEN = await cluster.createToken({
+      policies: [await cluster.createPolicy('spent', [path])],
+      num_uses: 2,
+    });
+    expect(await run(`-env DB=${path}`, 'echo started', { LOCKSTEP_TOKEN }).ended).toMatchObject({
+      status: 2,
+      out: '',
+    });
+  });
+
   it('keeps the command through an outage, and stops it after a revocation', async () => {
     const policies = [await cluster.createPolicy('revoked', ['secret/data/app'])];
     const token = await cluster.createToken({ policies, no_default_policy: true });

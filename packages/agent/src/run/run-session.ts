@@ -61,7 +61,10 @@ export class RunSession {
     const token = await login.getToken();
     if (this.#options.restart !== undefined) return login;
     login.close();
-    return { request: (operation, path, data, given) => login.request(operation, path, data, { ...given, token }), hasUseLimit };
+    return {
+      request: (operation, path, data, given) => login.request(operation, path, data, { ...given, token }),
+      hasUseLimit,
+    };
   }
 
   /** Starts the renewals and checks if the run still needs its token, which it does for leases and for restarts. */
@@ -156,10 +159,12 @@ export class RunSession {
     const outcome = await this.#lookUpToken(sources);
     if (outcome.kind === 'unknown') throw new RequestError(outcome);
     if (outcome.kind === 'applied' || outcome.subcode === 'policy') {
-      if (this.#tokenState === 'unverified') this.#tokenState = 'valid';
+      const isFirst = this.#tokenState === 'unverified';
+      if (isFirst) this.#tokenState = 'valid';
       // The renewals begin with the first use of the session.
       await this.#renewal?.getToken();
-      return undefined;
+      // That session has looked the token up, which may have taken its last use.
+      return isFirst && this.#renewal !== undefined ? await this.#checkToken(sources) : undefined;
     }
     if (outcome.code !== 'denied') throw new RequestError(outcome);
     if (this.#tokenState === 'unverified') return undefined;
