@@ -137,6 +137,12 @@ describe('a source without a lease', () => {
     await expect(open(session, 'ca/issue/web')).rejects.toThrow('set common_name');
   });
 
+  it('refuses a response that is not JSON, instead of delivering no fields', async () => {
+    await cluster.write('sys/mounts/raw', { type: 'pki' });
+    await cluster.write('raw/root/generate/internal', { common_name: 'CA', key_type: 'ec' });
+    await expect(open(cluster.admin, 'raw/ca/pem')).rejects.toThrow('is not JSON');
+  });
+
   it('reports each change once, and keeps the fields of a deleted secret', async () => {
     await cluster.write('secret/data/watched', { data: { key: 'hunter1' } });
     const watchers = new Map<string, () => void>();

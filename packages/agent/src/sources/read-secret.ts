@@ -83,7 +83,11 @@ export async function readSecret(
   const outcome = await client.request('read', apiPath, {}, engine === 'other' ? { idempotencyKey } : { signal });
   if (outcome.kind === 'unknown') throw new RequestError(outcome);
   if (outcome.kind === 'refused') throw new RequestError({ ...outcome, message: explainRefusal(outcome, location) });
-  const { data, lease } = outcome;
+  const { data, lease, raw } = outcome;
+  if (raw !== undefined) {
+    const message = 'the response is not JSON; use a path that returns fields, such as pki/cert/ca';
+    throw new RequestError({ kind: 'refused', code: 'invalid-input', message });
+  }
   if (engine === 'kv-v1') return { fields: data, lease: undefined, rotationDelayMs: undefined };
   if (engine !== 'other') {
     const version = isObject(data['metadata']) ? JSON.stringify(data['metadata']['version']) : undefined;
