@@ -204,3 +204,19 @@ it("divides the limit of secrets among a workload's folders", async () => {
   await machine.waitFor(() => machine.has('orders/0') || machine.findItem('orders', '0')?.error !== undefined);
   expect(machine.findItem('orders', '0')?.error).toContain('more than 62 secrets');
 });
+
+it('is not ready with an account that was revoked while the agent was stopped', async () => {
+  const role = await cluster.createRole('resumed');
+  const machine = await startMachine('resumed', { files: { db: { from: role, format: 'json' } } });
+  await machine.stop();
+  await cluster.write(`sys/leases/revoke-prefix/${role}`, { sync: true });
+  await machine.start();
+  await expect.poll(() => getStatus(machine).isReady, { interval: 1 }).toBe(true);
+  await cluster.query(machine.readJson('orders/db'));
+});
+
+it('reports that it may not look up a lease', async () => {
+  const machine = await createMachine('blind', { token_no_default_policy: true });
+  await machine.start({ orders: { files: { db: { from: await cluster.createRole('blind'), format: 'json' } } } });
+  await expect.poll(() => machine.findItem('orders', 'db')?.error).toContain('sys/leases/lookup');
+});

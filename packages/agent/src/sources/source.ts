@@ -19,7 +19,8 @@ import { readFolder } from './read-folder.ts';
 import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
-export type SourceClient = Pick<Client, 'request'> & Partial<Pick<Session, 'getToken' | 'getTokenSignal' | 'hasUseLimit'>>;
+export type SourceClient = Pick<Client, 'request'> &
+  Partial<Pick<Session, 'getToken' | 'getTokenSignal' | 'hasUseLimit'>>;
 
 /**
  * Calls `notify` whenever the secret at `apiPath`, such as `secret/data/app`, may have changed.
@@ -101,6 +102,7 @@ export class Source {
   #tokenSignal: AbortSignal | undefined;
   /** When the lease is next renewed, in milliseconds since the Unix epoch. */
   #renewAtMs = 0;
+  #isLookupForbidden = false;
 
   constructor(client: SourceClient, options: SourceOptions) {
     this.#client = client;
@@ -119,6 +121,11 @@ export class Source {
   /** The ID of the lease, or the version of a secret in KV version 2. */
   get version(): string | undefined {
     return this.#value.kind === 'leased' ? this.#value.lease.id : this.#value.version;
+  }
+
+  /** Whether a policy has denied the last lookup of the lease, so that only a renewal would reveal its revocation. */
+  get isLookupForbidden(): boolean {
+    return this.#isLookupForbidden;
   }
 
   revealFields(): JsonObject {
@@ -235,6 +242,7 @@ export class Source {
     const { expiresAtMs = 0 } = this;
     if (expiresAtMs <= now()) return undefined;
     const state = await lookUpLease(this.#client, lease, signal);
+    this.#isLookupForbidden = state.kind === 'forbidden';
     if (state.kind === 'unauthenticated') return undefined;
     // Each further lookup would only add a denial to the audit log.
     if (state.kind === 'forbidden') return this.#renewAtMs - now();

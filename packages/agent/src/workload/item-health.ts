@@ -8,6 +8,8 @@ export class ItemHealth {
   readonly #onChange: (error: string | undefined) => void;
   error: string | undefined;
   failures = 0;
+  /** Whether an attempt has succeeded or failed. */
+  hasResult = false;
 
   /** @param onChange - Called when the error changes. */
   constructor(onChange: (error: string | undefined) => void) {
@@ -36,6 +38,7 @@ export class ItemHealth {
   #set(error: string | undefined): void {
     const isRepeated = removeDenialId(error) === removeDenialId(this.error);
     this.error = error;
+    this.hasResult = true;
     if (!isRepeated) this.#onChange(error);
   }
 }

@@ -72,7 +72,12 @@ export class SavedSecret {
 
   #update(): void {
     if (this.#source === undefined) return;
-    this.#options.health.succeed();
+    const { health, path } = this.#options;
+    if (this.#source.isLookupForbidden)
+      health.fail(
+        `cannot check whether the lease from ${path} is revoked; allow "update" on sys/leases/lookup in its namespace`,
+      );
+    else health.succeed();
     this.#copyState(this.#source);
   }
 

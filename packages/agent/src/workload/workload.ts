@@ -21,7 +21,7 @@ import { listCredentials, type RetiredCredential, revokeCredentials, type Worklo
 
 /**
  * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in `stateDirectory`, and
- * delivers them without waiting for the cluster. Every failure is logged and retried. The timers do not keep the process alive.
+ * delivers them also if the cluster is unreachable. Every failure is logged and retried. The timers do not keep the process alive.
  *
  * @throws {TypeError} If the options contradict each other.
  * @example
@@ -167,8 +167,13 @@ class RunningWorkload implements Workload {
 
   /** The first delivery waits briefly for all files, so that the workload does not start with some of them. */
   #getFirstDeliveryWaitMs(): number {
-    const isPending = (source: ValueSource): boolean =>
-      this.#credentials.getValue(source) === undefined && this.#getHealth(getSourceKey(source)).failures === 0;
+    const isPending = (source: ValueSource): boolean => {
+      const [value, health] = [this.#credentials.getValue(source), this.#getHealth(getSourceKey(source))];
+      if (value === undefined) return health.failures === 0;
+      // A saved token or lease may have been revoked while the agent was stopped.
+      const isRevocable = source.kind === 'token' || (source.kind === 'secret' && value.expiresMs !== undefined);
+      return isRevocable && !health.hasResult;
+    };
     if (this.#delivery !== undefined || !this.#files.some(({ sources }) => sources.some(isPending))) return 0;
     return this.#startedMs + firstDeliveryWaitMsMax - performance.now();
   }
