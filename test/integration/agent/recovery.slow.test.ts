@@ -103,6 +103,33 @@ it('is not ready while a file has a revoked account, also after a restart during
   await cluster.query(machine.readJson('orders/db'));
 });
 
+it('follows the renewal and revocation of a lease in a file that cannot be rendered', async () => {
+  const role = await cluster.createRole('unrendered');
+  await cluster.write('secret/data/shared/unrendered', { data: { key: 'first' } });
+  const sources = { db: role, api: 'secret/shared/unrendered' };
+  const orders = {
+    files: { app: { sources, template: '{{ db.username }} {{ api.key }}' }, db: { from: role, format: 'json' } },
+  };
+  const machine = await startMachine('unrendered', orders);
+  const [app, db] = [findFile(machine, 'app'), findFile(machine, 'db')];
+  await cluster.write('secret/data/shared/unrendered', { data: { other: 'second' } });
+  await machine.waitFor(() => findFile(machine, 'app')?.state === 'outdated');
+
+  // A start renews the lease.
+  await machine.start({ orders });
+  await machine.waitFor(
+    () => findFile(machine, 'app')?.state === 'outdated' && findFile(machine, 'db')?.expiresMs !== db?.expiresMs,
+  );
+  expect.soft(findFile(machine, 'app')?.expiresMs).toBe(findFile(machine, 'db')?.expiresMs);
+
+  await cluster.write(`sys/leases/revoke-prefix/${role}`);
+  await machine.waitFor(() => findFile(machine, 'db')?.version !== db?.version);
+  expect.soft(findFile(machine, 'app')).toMatchObject({ state: 'expired', version: app?.version });
+  await machine.start({ orders });
+  await machine.waitFor(() => findFile(machine, 'app')?.state !== 'pending');
+  expect(findFile(machine, 'app')?.state).toBe('expired');
+});
+
 it("is not ready if the account has ended with the host's token, and the host cannot log in", async () => {
   const db = { from: await cluster.createRole('orphaned'), format: 'json' };
   const machine = await startMachine('orphaned', { files: { db } });

@@ -14,7 +14,7 @@ import type { ItemHealth } from './item-health.ts';
 import { revocationDelayMsDefault, secretsBytesMax, tokenVersionLength } from './limits.ts';
 import type { HostSession, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
-import { SavedSecret } from './saved-secret.ts';
+import { SavedSecret, type SavedSecretOptions } from './saved-secret.ts';
 import { SavedSession } from './saved-session.ts';
 import { computeDigest } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
@@ -40,6 +40,7 @@ export interface CredentialsHooks {
   readonly getHealth: (key: string) => ItemHealth;
   readonly runStep: RunStep;
   readonly onChange: () => void;
+  readonly onLeaseReplace?: SavedSecretOptions['onReplace'];
 }
 
 /** How a workload reaches the cluster. */
@@ -210,7 +211,10 @@ export class WorkloadCredentials {
       saved: this.#resumed.secrets[key],
       health: this.#hooks.getHealth(key),
       onChange: this.#hooks.onChange,
-      onReplace: ({ id, expiresMs }) => this.retired.add({ kind: `${this.#sessions.owner}-lease`, id, expiresMs }),
+      onReplace: ({ id, expiresMs }) => {
+        this.retired.add({ kind: `${this.#sessions.owner}-lease`, id, expiresMs });
+        this.#hooks.onLeaseReplace?.({ id, expiresMs });
+      },
     });
     this.#secrets.set(key, secret);
   }

@@ -1,12 +1,12 @@
 import { prepareWorkloadDirectory, publishFiles, readFileStamps } from '../directory/workload-directory.ts';
 import type { FileStatus, WorkloadOptions } from './options.ts';
-import type { FileSet, FileVersion, SavedFile } from './workload-files.ts';
+import { combineVersions, copyExpiries, type FileSet, type FileVersion, type SavedFile } from './workload-files.ts';
 
 /** What the agent has obtained for a file. */
 export interface LatestFile {
   readonly name: string;
-  /** Undefined while a source has no value. */
-  readonly value: FileVersion | undefined;
+  /** Omits the sources that have no value. */
+  readonly values: readonly FileVersion[];
   readonly isRendered: boolean;
 }
 
@@ -47,15 +47,18 @@ export class DeliveredFiles {
     return isNeeded;
   }
 
+  updateExpiry(value: FileVersion): void {
+    this.#files = new Map([...this.#files].map(([name, file]) => [name, copyExpiries(file, [value])]));
+  }
+
   /** Compares the directory with what was written. */
   describe(latest: readonly LatestFile[], nowMs: number): readonly FileStatus[] {
     const stamps = readFileStamps(this.#options.directory, [...this.#files.keys()]);
-    return latest.map(({ name, value, isRendered }) => {
+    return latest.map(({ name, values, isRendered }) => {
       const file = this.#files.get(name);
       if (file === undefined) return { name, state: 'pending', version: undefined, expiresMs: undefined };
       if (!this.#isIntact(name, stamps)) return { name, state: 'missing', version: undefined, expiresMs: undefined };
-      // A renewal or a revocation changes the expiry of a version, but not the file.
-      const { version, expiresMs } = value !== undefined && value.version === file.version ? value : file;
+      const { version, expiresMs } = combineVersions(copyExpiries(file, values).sources ?? []);
       if ((expiresMs ?? Infinity) <= nowMs) return { name, state: 'expired', version, expiresMs };
       return { name, state: isRendered && !this.#outdated.has(name) ? 'current' : 'outdated', version, expiresMs };
     });

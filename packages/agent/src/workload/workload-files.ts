@@ -60,7 +60,7 @@ export interface FileSet {
 export type FileVersion = Partial<Pick<SourceValue, 'expiresMs' | 'version'>>;
 
 /** A file has the versions of its sources, in their order, and expires with the first of them. */
-export function combineVersions(values: readonly SourceValue[]): FileVersion {
+export function combineVersions(values: readonly FileVersion[]): FileVersion {
   const expiries = values.flatMap(({ expiresMs }) => expiresMs ?? []);
   const hasVersion = values.some(({ version }) => version !== undefined);
   return {
@@ -70,11 +70,22 @@ export function combineVersions(values: readonly SourceValue[]): FileVersion {
 }
 
 /** The JSON form of a rendered file. */
-export interface SavedFile extends FileVersion {
+export interface SavedFile {
   readonly name: string;
   /** Digest of what the file is made of. */
   readonly digest: string;
   readonly base64: string;
+  /** The version of each source that the content has. */
+  readonly sources?: readonly FileVersion[];
+}
+
+/** Copies the expiry of each of `values` that the file has. A renewal or a revocation changes the expiry of a version, but not the file. */
+export function copyExpiries(file: SavedFile, values: readonly FileVersion[]): SavedFile {
+  const sources = (file.sources ?? []).map(({ version, expiresMs }) => ({
+    version,
+    expiresMs: values.find((value) => value.version === version)?.expiresMs ?? expiresMs,
+  }));
+  return { ...file, sources };
 }
 
 /**
@@ -122,6 +133,11 @@ export class FileRenderer {
     };
   }
 
+  updateExpiry(value: FileVersion): void {
+    for (const [name, file] of this.#rendered) this.#rendered.set(name, copyExpiries(file, [value]));
+    this.#saved = this.#saved.map((file) => copyExpiries(file, [value]));
+  }
+
   save(): readonly SavedFile[] {
     return this.#saved;
   }
@@ -146,7 +162,8 @@ export class FileRenderer {
       const digest = computeDigest(input);
       const before = this.#rendered.get(name);
       const base64 = digest === before?.digest ? before.base64 : Buffer.from(encode()).toString('base64');
-      this.#rendered.set(name, { name, digest, base64, ...combineVersions(values) });
+      const sources = values.map(({ version, expiresMs }) => ({ version, expiresMs }));
+      this.#rendered.set(name, { name, digest, base64, sources });
       this.#getHealth(file).succeed();
       return true;
     } catch (error) {

@@ -16,7 +16,7 @@ import type { FileStatus, ItemStatus, SpiffeSpec, Workload, WorkloadOptions, Wor
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
-import { combineVersions, FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
+import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
 
 /**
@@ -74,6 +74,11 @@ class RunningWorkload implements Workload {
     this.#credentials = new WorkloadCredentials(context, options, saved, {
       getHealth: (key) => this.#getHealth(key),
       runStep: this.#runStep,
+      // A file that cannot be rendered or written keeps a lease that its source has replaced.
+      onLeaseReplace: ({ id: version, expiresMs }) => {
+        this.#renderer.updateExpiry({ version, expiresMs });
+        this.#delivered.updateExpiry({ version, expiresMs });
+      },
       onChange: () => {
         this.#socket?.notify();
         this.#loops.directory?.wake(deliveryDelayMs);
@@ -247,10 +252,10 @@ class RunningWorkload implements Workload {
 
   #describeFiles(): readonly FileStatus[] {
     const latest = this.#files.map(({ name, sources }) => {
-      const values = sources.map((source) => this.#credentials.getValue(source));
-      const hasValues = values.every((value) => value !== undefined);
+      const values = sources.flatMap((source) => this.#credentials.getValue(source) ?? []);
+      const hasValues = values.length === sources.length;
       const isRendered = hasValues && this.#health.get(`file ${name}`)?.error === undefined;
-      return { name, isRendered, value: hasValues ? combineVersions(values) : undefined };
+      return { name, isRendered, values };
     });
     return this.#delivered.describe(latest, this.#context.now());
   }
