@@ -1,27 +1,17 @@
 // Builds the container image from a server archive with buildah, and runs it. It needs root, or `SUDO=sudo`.
-// It pulls no base image. It assembles one from what the real one has: Debian's minimal system and Node.js.
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { buildServerArchives } from '../../scripts/package/build-server.ts';
-import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { bash } from '../install/release.fixture.ts';
+import { buildImage, getBuildahCommand, sudo } from './image.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-image-'));
-const sudo = process.env['SUDO'] ?? '';
-const buildah = `${sudo} buildah --root ${folder}/storage --runroot ${folder}/run --storage-driver vfs`;
+const buildah = getBuildahCommand(folder);
 
 beforeAll(async () => {
-  mkdirSync(join(folder, 'release'));
-  await buildServerArchives(join(folder, 'release'), { architectures: [process.arch], isMinimal: true });
-  for (const script of [
-    `${sudo} debootstrap --variant=minbase bookworm base; ${sudo} cp ${process.execPath} base/usr/local/bin/node`,
-    `${buildah} from --name base scratch; ${buildah} add base base /; ${buildah} commit --rm base localhost/base`,
-    `${buildah} build --isolation chroot --pull-never --build-arg BASE_IMAGE=localhost/base -f ${repositoryRoot}/deploy/container/Dockerfile -t lockstep release`,
-    `${buildah} from --pull-never --name node localhost/lockstep`,
-  ])
-    await bash(script, folder);
+  await buildImage(folder);
+  await bash(`${buildah} from --pull-never --name node localhost/lockstep`, folder);
 });
 afterAll(async () => void (await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir())));
 

@@ -1,0 +1,28 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildServerArchives } from '../../scripts/package/build-server.ts';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { bash } from '../install/release.fixture.ts';
+
+export const sudo: string = process.env['SUDO'] ?? '';
+
+/**
+ * Builds the minimal server archive in `FOLDER/release`, and from it the image `localhost/lockstep`. It needs root, or `SUDO=sudo`.
+ * It pulls no base image. It assembles `localhost/base` from what the real one has: Debian's minimal system and Node.js.
+ */
+export async function buildImage(folder: string): Promise<void> {
+  const buildah = getBuildahCommand(folder);
+  mkdirSync(join(folder, 'release'));
+  await buildServerArchives(join(folder, 'release'), { architectures: [process.arch], isMinimal: true });
+  for (const script of [
+    `${sudo} debootstrap --variant=minbase bookworm base; ${sudo} cp ${process.execPath} base/usr/local/bin/node`,
+    `${buildah} from --name base scratch; ${buildah} add base base /; ${buildah} commit --rm base localhost/base`,
+    `${buildah} build --isolation chroot --pull-never --build-arg BASE_IMAGE=localhost/base -f ${repositoryRoot}/deploy/container/Dockerfile -t lockstep release`,
+  ])
+    await bash(script, folder);
+}
+
+/** Returns the command of a buildah that keeps its images and containers in `folder`. */
+export function getBuildahCommand(folder: string): string {
+  return `${sudo} buildah --root ${folder}/storage --runroot ${folder}/run --storage-driver vfs`;
+}
