@@ -7,7 +7,9 @@ import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 const sharingSuites = ['unit', 'integration', 'slow', 'cluster', 'procedures'];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
-const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...sharingSuites, ...serialSuites].includes(suite));
+const otherSuites = Object.keys(suiteFolders).filter(
+  (suite) => ![...sharingSuites, ...serialSuites, 'vm'].includes(suite),
+);
 
 /** Files share a worker, which then loads the server once, unless they change the state of the process. */
 const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|setFlagsFromString|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
@@ -24,6 +26,7 @@ const native = process.argv.includes('--coverage') ? [] : [/^(?!.*\/packages\/co
 // Time limits only detect hangs, and tests do not set their own. A wait fails first, because its error says more.
 const limits = { testTimeout: 3 * waitTimeoutMs, hookTimeout: 3 * waitTimeoutMs };
 const systemLimits = { testTimeout: 10 * waitTimeoutMs, hookTimeout: 10 * waitTimeoutMs };
+const emulationLimits = { testTimeout: 20 * waitTimeoutMs, hookTimeout: 20 * waitTimeoutMs };
 
 export default defineConfig({
   test: {
@@ -48,6 +51,7 @@ export default defineConfig({
       { name: 'shared', include: shared, isolate: false },
       { name: 'isolated', include: isolated },
       { name: 'system', include: [...listSuiteTestFiles(otherSuites)], ...systemLimits },
+      { name: 'vm', include: [...listSuiteTestFiles(['vm'])], ...emulationLimits },
       ...serialSuites.map((name) => ({
         name,
         include: [...listSuiteTestFiles([name])],

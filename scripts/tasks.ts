@@ -119,6 +119,7 @@ export const systemTests: Tasks = {
   'region-drill': suiteTask(['region-drill'], "Run the regions guide's drill, and promote during a CA rotation"),
   install: suiteTask(['install'], 'Build, verify, install and run a release (needs Go and cosign)'),
   image: suiteTask(['image'], 'Build the container image and run it (needs root, buildah and debootstrap)'),
+  vm: suiteTask(['vm'], 'Run the systemd units and the image in a virtual machine (needs root; see test/README.md)'),
 };
 
 /** The names that `npm run generate` accepts. */

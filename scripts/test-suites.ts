@@ -25,6 +25,7 @@ export const suiteFolders: { readonly [suite: string]: readonly string[] } = {
   harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
   install: ['test/install'],
   image: ['test/image'],
+  vm: ['test/vm'],
   kubernetes: ['test/kubernetes'],
   kubelet: ['test/kubelet'],
   rotation: ['test/rotation'],
