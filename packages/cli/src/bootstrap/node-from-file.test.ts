@@ -81,6 +81,19 @@ test("gives a node its region's settings and every region's seal, and lets the p
   expect(loadNode(regions, 'east-2')).not.toHaveProperty('http.tls_cert_file');
 });
 
+test('a node that is given by its host listens on the shared addresses, and advertises their ports', () => {
+  const shared = "  http: { address: '[::]:443' }\n  grpc: { address: '127.0.0.1:8202' }";
+  expect(loadNode(three + shared, 'node-2')).toMatchObject({
+    http: { address: '[::]:443', advertise: 'node-2.example.com:443' },
+    grpc: { address: '127.0.0.1:8202' },
+  });
+  const regional = regions.replace('{ west-1: w1 }', "{ west-1: w1 }\n      grpc: { address: '[::]:9202' }");
+  expect(loadNode(regional + shared, 'west-1')).toMatchObject({
+    grpc: { address: '[::]:9202', advertise: 'w1:9202' },
+    auto_join: { nodes: ['https://e1:443', 'https://e2:443', 'https://w1:443'] },
+  });
+});
+
 test.each<readonly [string, string, string | undefined, RegExp]>([
   ['nodes beside regions', `${regions}  nodes: { a: b }`, 'a', /cluster must have either nodes or regions/],
   ['regions without a value', 'cluster: { regions: null }', 'a', /cluster\.regions must map names/],

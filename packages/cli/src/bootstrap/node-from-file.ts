@@ -93,16 +93,21 @@ function readClusterSection(file: string): {
   if (nodes !== undefined && regions !== undefined) return refuse('cluster', 'must have either nodes or regions');
   const { all, common } =
     regions === undefined
-      ? { all: parseNodes(nodes, ['cluster', 'nodes'], refuse), common: shared }
+      ? { all: parseNodes(nodes, ['cluster', 'nodes'], shared, refuse), common: shared }
       : parseRegions(regions, shared, refuse);
   const addresses = all.map(({ own }) => getApiUrl({ ...own, ...mergeListeners(common, own) }));
   return { all, common, secretFile, addresses };
 }
 
-function parseNodes(nodes: Json | undefined, path: readonly string[], refuse: Refuse): readonly NodeEntry[] {
+function parseNodes(
+  nodes: Json | undefined,
+  path: readonly string[],
+  inherited: JsonObject,
+  refuse: Refuse,
+): readonly NodeEntry[] {
   if (!isJsonObject(nodes)) return refuse(path.join('.'), 'must map names to hosts: { node-1: node-1.example.com }');
   return Object.entries(nodes).map(([name, input]) => {
-    const own = typeof input === 'string' ? defaultListeners(input) : input;
+    const own = typeof input === 'string' ? defaultListeners(input, inherited) : input;
     if (!isJsonObject(own)) return refuse([...path, name].join('.'), 'must be a host, or a node’s own settings');
     return { name, own, path: [...path, name] };
   });
@@ -135,7 +140,8 @@ function parseRegions(
       seals.push(
         isJsonObject(seal) ? { name: sealName, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'),
       );
-    const entries = parseNodes(nodes, [...path, 'nodes'], refuse).map((entry) => ({
+    const inherited = { ...shared, ...settings, ...mergeListeners(shared, settings) };
+    const entries = parseNodes(nodes, [...path, 'nodes'], inherited, refuse).map((entry) => ({
       ...entry,
       own: { ...settings, ...entry.own, ...mergeListeners(settings, entry.own), region },
     }));
@@ -169,12 +175,15 @@ function mergeListeners(common: JsonObject, own: JsonObject): JsonObject {
   );
 }
 
-function defaultListeners(host: string): JsonObject {
+/** Returns the listeners of a node that is given by its host. Each advertises that host, with the port of its address. */
+function defaultListeners(host: string, inherited: JsonObject): JsonObject {
   return Object.fromEntries(
-    Object.entries(ports).map(([listener, port]) => [
-      listener,
-      { address: `0.0.0.0:${port}`, advertise: `${host}:${port}` },
-    ]),
+    Object.entries(ports).map(([listener, defaultPort]) => {
+      const settings = inherited[listener];
+      const address = (isJsonObject(settings) ? settings['address'] : undefined) ?? `0.0.0.0:${defaultPort}`;
+      const port = typeof address === 'string' ? /:(\d+)$/.exec(address)?.[1] : undefined;
+      return [listener, { address, advertise: `${host}:${port ?? defaultPort}` }];
+    }),
   );
 }
 
