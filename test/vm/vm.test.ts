@@ -212,7 +212,12 @@ END
 (umask 077; cp ${caFile} /etc/lockstep; echo ${data.secret_id} > /etc/lockstep/secret-id)
 ${section.match(/(?<=^ {4}sudo ).*/gm)?.join('\n')}
 systemctl add-wants multi-user.target orders.service`);
-  await expect(guest.run('systemctl start orders')).rejects.toThrow('Job for orders.service failed');
+  // The test ends the first wait, because its minute takes several in emulation.
+  const start = guest.run(`systemctl start orders &
+    until journalctl -q -u lockstep-agent --grep 'cannot read secret/orders'; do sleep 1; done
+    systemctl kill --kill-whom=main --signal=KILL lockstep-agent-wait@orders
+    wait $!`);
+  await expect(start).rejects.toThrow('Job for orders.service failed');
   await write('secret/data/orders', { data: { password: 'first' } });
   expect(await listServiceStarts()).toEqual(['first']);
 });
