@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
-import { pollUntil, pickRandom } from '../../support/wait.ts';
+import { pickRandom, waitUntil } from '../../support/wait.ts';
 
-const outcomeWithinMs = 20_000;
 /** Exit code of a node whose data is corrupt or incomplete. */
 export const corruptDataExitCode = 65;
 
@@ -48,7 +47,7 @@ async function corruptFile(
   return {
     target: `${node.name}, ${file.slice(home.length + 1)}`,
     heal: async () => {
-      await pollUntil(outcomeWithinMs, async () => isRefused() || (await harness.isReady(node)));
+      await waitUntil(async () => isRefused() || (await harness.isReady(node)), `${node.name} to start or to refuse`);
       const reason = isRefused() ? /^lockstep: (.*)$/m.exec(harness.logSince(node, logged))?.[1] : undefined;
       // Restore the backup only if the node refused to start. A node that rejoined the cluster may have cast Raft
       // votes, which the backup would erase.

@@ -4,7 +4,7 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { corruptDataExitCode } from './corruption-faults.ts';
-import { pollUntil, pause } from '../../support/wait.ts';
+import { pollUntil, pause, waitUntil } from '../../support/wait.ts';
 
 /**
  * Minimum number of log entries written after the data directory is copied, so that the copy is certain to be out of
@@ -77,11 +77,14 @@ function startAndExpectDetection(
   { node, logPattern: sign, observers: by }: ExpectedDetection,
 ): InjectedFault {
   const logged = by.map((one) => ({ one, bytes: harness.logBytes(one) }));
+  const ownBytes = harness.logBytes(node);
   harness.allowExitCodes(node, [corruptDataExitCode]);
   harness.start(node);
   return {
     target: node.name,
     heal: async () => {
+      // Loading the server can take longer than the detection.
+      await waitUntil(() => harness.logBytes(node) > ownBytes, `${node.name} to start`);
       let observed: string | undefined;
       await pollUntil(detectionTimeoutMs, () => {
         observed ??= logged.map(({ one, bytes }) => sign.exec(harness.logSince(one, bytes))?.[0]).find((one) => one);
