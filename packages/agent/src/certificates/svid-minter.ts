@@ -1,4 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
 import { requireText } from '@lockstep/client/rotation/responses';
@@ -6,6 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { svidBatchDelayMs, svidBatchSizeMax } from '../workload/limits.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
+import type { StepQueue } from '../workload/step-queue.ts';
 import { RenewalSchedule } from './renewal-schedule.ts';
 import type { WorkloadCertificate } from './renewed-certificate.ts';
 
@@ -26,6 +28,11 @@ interface Batch {
 export class SvidMinter {
   readonly #open = new Set<Batch>();
   readonly #schedules = new WeakMap<Requester, RenewalSchedule>();
+  readonly #steps: StepQueue;
+
+  constructor(steps: StepQueue) {
+    this.#steps = steps;
+  }
 
   /** Returns the schedule of the SVIDs that `client` mints. Only those can share a request. */
   getSchedule(client: Requester): RenewalSchedule {
@@ -65,11 +72,16 @@ export class SvidMinter {
         return batch;
     const batch: Batch = { client, path, ttl, mints: [] };
     this.#open.add(batch);
-    setTimeout(() => {
-      this.#open.delete(batch);
-      void sendBatch(batch);
-    }, svidBatchDelayMs);
+    void this.#sendWhenComplete(batch);
     return batch;
+  }
+
+  async #sendWhenComplete(batch: Batch): Promise<void> {
+    // Each workload learns of a taint in a step of its own, so the batch stays open for one round of steps.
+    await this.#steps.createRunner()(() => undefined);
+    await setTimeout(svidBatchDelayMs);
+    this.#open.delete(batch);
+    await sendBatch(batch);
   }
 }
 

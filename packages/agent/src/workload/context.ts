@@ -50,15 +50,16 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
   const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
   const client = openHttpClient({ connectBackoffMsMax, ...connection });
+  const steps = new StepQueue();
   return {
     ...options,
     connection,
     client: { ...client, ...limitRequests(client) },
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
-    minter: new SvidMinter(),
+    minter: new SvidMinter(steps),
     keyQueue: new FairQueue(rsaGenerationsMax),
-    steps: new StepQueue(),
+    steps,
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),
