@@ -47,7 +47,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'database-plugin': ['contract', 'x509'],
 
   // The web console uses only the HTTP API.
-  console: [],
+  console: ['contract/access-reports'],
 
   storage: ['contract', 'core', 'seal'],
 
@@ -97,6 +97,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'agent',
     'audit',
     'client',
+    'contract/access-reports',
     'contract/generate-alphanumeric',
     'contract/cpu-time.fixture',
     'contract/diff-fields',

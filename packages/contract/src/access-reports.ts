@@ -1,0 +1,273 @@
+// The JSON of the routes under `sys/access`. This module has only types, so that the CLI and the console can share it.
+//
+// A time is in RFC 3339 format. The time of a use can be up to an hour early. In a response, `namespace` is a path from the root
+// namespace with a trailing slash, or empty for root, and each `path` is relative to the `namespace` next to it.
+
+/** Selects the same range of each {@link Page} in a report. */
+export type PageRequest = {
+  readonly offset?: number;
+  /** Defaults to 100. At most 1,000. */
+  readonly limit?: number;
+};
+
+/** The fields that every report accepts. */
+export type ReportRequest = PageRequest & {
+  /** The length of the period, such as `90d`. Defaults to the whole record. */
+  readonly since?: string;
+};
+
+/** A part of a list. Request the rest with `offset`. */
+export type Page<T> = { readonly items: readonly T[]; readonly total: number };
+
+/** The recorded uses on which a report is based. */
+export type Evidence = {
+  readonly period_start: string;
+  readonly period_end: string;
+  readonly record_start: string;
+  /** The latest ranges of the period in which uses may be missing. The time before `record_start` is one of them. */
+  readonly gaps: readonly { readonly start: string; readonly end: string; readonly reason: string }[];
+  readonly gap_count: number;
+  /** True if the period has no gap. */
+  readonly is_complete: boolean;
+};
+
+/** The fields that every report has. */
+export type Report = {
+  readonly evidence: Evidence;
+  /** True if the client may not see everything. The lists and totals then omit what it may not see. */
+  readonly is_restricted: boolean;
+  /** Sentences that limit the result, such as the reason for `is_restricted`. Always show them. */
+  readonly notes: readonly string[];
+};
+
+/** `role` also covers the users and groups of an auth method, and token roles. */
+export type ObjectKind = 'entity' | 'group' | 'role' | 'policy' | 'token' | 'secret-id';
+
+/** A named object. To get its report, send `path` as the `name` of a {@link PrincipalRequest} in `namespace`. */
+export type ObjectReference = {
+  readonly kind: ObjectKind;
+  readonly namespace: string;
+  readonly name: string;
+  /** For example `identity/entity/id/ID`, `auth/approle/role/web`, `sys/policies/acl/web` or `auth/token/accessors/ACCESSOR`. */
+  readonly path: string;
+};
+
+/** The tokens that share an entity, a role, policies and the entities that they derive from. */
+export type ReportedCaller = {
+  readonly id: string;
+  readonly namespace: string;
+  /** The best name for display: the login name or SPIFFE ID, or else the name of the entity, role or token. */
+  readonly name: string;
+  readonly entity: ObjectReference | null;
+  readonly role: ObjectReference | null;
+  /** For example `auth/spiffe/`. Empty if the mount is gone. */
+  readonly auth_mount: string;
+  readonly token_policies: readonly string[];
+  /** The entities that vouched for the caller, such as the host of a workload. */
+  readonly hosts: readonly ObjectReference[];
+};
+
+/** The last successful request of one caller with one capability on one path. */
+export type ReportedUse = {
+  readonly caller: ReportedCaller;
+  readonly namespace: string;
+  readonly path: string;
+  /** `path` without the `data/` of a KV secret. */
+  readonly display_path: string;
+  /** A policy's capability, or `login`. */
+  readonly capability: string;
+  readonly last_used: string;
+  readonly address: string;
+  /** True if `path` ends in `*` and stands for many paths. Each of them was only possibly used. */
+  readonly is_merged: boolean;
+};
+
+/**
+ * Why access is not certain.
+ *
+ * - `template`: the rule's path depends on the identity that logs in.
+ * - `external-group`: an identity provider decides the membership at each login.
+ * - `constraints`: the rule limits parameters or requires response wrapping.
+ * - `login`: the entity has the policy only if it logs in with the role, as it has before.
+ * - `stale-token`: the role no longer has the policy, but a live token does.
+ */
+export type AccessCondition = 'template' | 'external-group' | 'constraints' | 'login' | 'stale-token';
+
+/** How a principal gets a policy. Without `role` and `groups`, the principal has the policy itself. */
+export type PolicyAssignment = {
+  readonly policy: ObjectReference;
+  readonly role: ObjectReference | null;
+  /** The chain from the principal's own group to the group that has the policy. */
+  readonly groups: readonly ObjectReference[];
+};
+
+/** A policy's rule, and how a principal gets it. */
+export type ReportedRule = PolicyAssignment & {
+  /** The rule's path as written, relative to the policy's namespace. `*` for the root policy. */
+  readonly rule: string;
+  /** Capabilities, or only `deny` or `root`. */
+  readonly capabilities: readonly string[];
+  readonly conditions: readonly AccessCondition[];
+};
+
+/** A principal that can use a path. An entity appears once for each set of token policies that changes its access. */
+export type PathGrant = {
+  readonly principal: ObjectReference;
+  /** The effective capabilities, or only `root`. */
+  readonly capabilities: readonly string[];
+  readonly conditions: readonly AccessCondition[];
+  readonly rules: readonly ReportedRule[];
+};
+
+/** `GET sys/access/path`. The path may start with a descendant namespace, and may omit the `data/` of a KV secret. */
+export type PathRequest = ReportRequest & { readonly path: string };
+
+/** Who can use a path, and who did. A path that no mount or route serves is an error (404). */
+export type PathReport = Report & {
+  readonly kind: 'path';
+  readonly namespace: string;
+  /** The API path that was evaluated. A folder's ends in a slash. */
+  readonly path: string;
+  readonly display_path: string;
+  /** For a `folder`, `did` covers all paths below it, and `can` has those who can use any path below it. */
+  readonly target: 'secret' | 'missing-secret' | 'folder' | 'path';
+  readonly can: Page<PathGrant>;
+  /** The latest first. */
+  readonly did: Page<ReportedUse>;
+  /** Set for a versioned KV secret. */
+  readonly current_version: {
+    readonly version: number;
+    readonly created: string;
+    /** The last reads of the callers that are not known to have read this version. */
+    readonly not_read_by: Page<ReportedUse>;
+  } | null;
+};
+
+/** `POST sys/access/principal`. An unknown name is an error (404), and so is an ambiguous one (400), which lists the choices. */
+export type PrincipalRequest = ReportRequest & {
+  /** A name, ID, SPIFFE ID, `ObjectReference.path`, token, accessor, database user name or serial number. */
+  readonly name: string;
+  readonly kind?: ObjectKind;
+};
+
+/** A live credential. */
+export type ReportedHolding = {
+  readonly kind: 'token' | 'lease' | 'secret-id' | 'certificate';
+  readonly namespace: string;
+  /** The path that issued it. */
+  readonly path: string;
+  /** An accessor, lease ID or serial number. */
+  readonly id: string;
+  /** A display name, database user name or common name. May be empty. */
+  readonly name: string;
+  readonly expires: string | null;
+};
+
+/** What a principal can do, has done and holds. */
+export type PrincipalReport = Report & {
+  readonly kind: 'principal';
+  readonly principal: ObjectReference;
+  /** What the name was, such as `entity`, `login name` or `database user`. */
+  readonly matched_by: string;
+  readonly is_disabled: boolean;
+  readonly logins: readonly { readonly auth_mount: string; readonly name: string }[];
+  /** `through` is the chain of groups that leads to an inherited group. */
+  readonly groups: Page<{ readonly group: ObjectReference; readonly through: readonly ObjectReference[] }>;
+  readonly policies: Page<PolicyAssignment & { readonly exists: boolean }>;
+  /** The rules of those policies, including denials. */
+  readonly can: Page<ReportedRule>;
+  /** The latest first. For a group or role, the uses of its members. For a policy, the uses that its rules decide. */
+  readonly did: Page<ReportedUse>;
+  /** Empty for a group or policy. */
+  readonly holds: Page<ReportedHolding>;
+  /** Who has a policy, is in a group, or has logged in with a role. `through` lists the role or groups between them. */
+  readonly members: Page<{ readonly principal: ObjectReference; readonly through: readonly ObjectReference[] }>;
+};
+
+/** `POST sys/access/lookup` decides whether `name` is a path or a principal. */
+export type LookupRequest = PrincipalRequest;
+export type LookupReport = PathReport | PrincipalReport;
+
+/** `role` is a role or user of an auth method. `engine-role` is a role of a secrets engine. */
+export type UnusedKind = 'secret' | 'role' | 'engine-role' | 'secret-id' | 'policy' | 'entity';
+
+/** `GET sys/access/unused`. */
+export type UnusedRequest = ReportRequest & { readonly kind?: UnusedKind | 'missing-policy' };
+
+/** An object without a recorded use in the period. */
+export type UnusedObject = {
+  readonly kind: UnusedKind;
+  readonly namespace: string;
+  /** A secret's path without `data/`, a secret ID's accessor, or the object's name. */
+  readonly name: string;
+  /** The object's API path. For a secret ID, that of its role. */
+  readonly path: string;
+  /**
+   * - `unused`: the record covers the whole period.
+   * - `not-recorded`: the period has a gap.
+   * - `possibly-used`: a merged path covers the object.
+   * - `new`: the object was created during the period.
+   */
+  readonly status: 'unused' | 'not-recorded' | 'possibly-used' | 'new';
+  /** The last recorded use before the period. */
+  readonly last_used: string | null;
+  /** Null if the object does not store it. Such an object may be younger than the period. */
+  readonly created: string | null;
+};
+
+export type UnusedReport = Report & {
+  readonly unused: { readonly [Kind in UnusedKind]: Page<UnusedObject> };
+  readonly missing_policies: Page<{ readonly policy: string; readonly named_by: ObjectReference }>;
+};
+
+/** `GET sys/access/tighten`. A period that is longer than the record is an error. */
+export type TightenRequest = ReportRequest & { readonly policy: string };
+
+export type TightenedRule = {
+  readonly rule: string;
+  readonly action: 'kept' | 'narrowed' | 'removed';
+  readonly reason: string;
+};
+
+export type TightenReport = Report & {
+  readonly name: string;
+  /** The proposed policy, as HCL. Nothing is written. */
+  readonly policy: string;
+  readonly is_changed: boolean;
+  /** The number of callers that had the policy and made a request in the period. */
+  readonly caller_count: number;
+  readonly rules: Page<TightenedRule>;
+};
+
+/** An API request that is evaluated and not executed. */
+export type ProposedChange = {
+  readonly operation: 'write' | 'delete';
+  /** Relative to the request's namespace. */
+  readonly namespace?: string;
+  readonly path: string;
+  /**
+   * The fields that change, including those that return to their defaults. Send null as the value of a secret field. An entity
+   * or group also accepts `aliases`, `members` and `member_groups`, as in a cluster file.
+   */
+  readonly fields?: { readonly [name: string]: unknown };
+};
+
+/** `POST sys/access/impact`. The changes are evaluated together, in their order. At most 5,000. */
+export type ImpactRequest = ReportRequest & { readonly changes: readonly ProposedChange[] };
+
+/** A recorded use that works now, and would or might fail after the changes. */
+export type ImpactedUse = ReportedUse & {
+  readonly outcome: 'denied' | 'denied-at-next-login' | 'may-be-denied';
+  /** The index of the responsible change. */
+  readonly change: number;
+  readonly reason: string;
+};
+
+export type ImpactReport = Report & {
+  /** Certain denials first, and then the latest first. */
+  readonly impacted: Page<ImpactedUse>;
+  /** The number of distinct callers in all pages of `impacted`. */
+  readonly caller_count: number;
+  /** The changes whose effect is unknown. They are not known to be harmless. */
+  readonly unevaluated: readonly { readonly change: number; readonly reason: string }[];
+};
