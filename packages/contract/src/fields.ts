@@ -59,9 +59,9 @@ interface FieldHints {
   readonly creationDefault?: CreationDefault;
   /**
    * Marks a field that can give a principal a policy. `names` lists policies that the resource's tokens or members
-   * receive. `indirect` selects who receives policies, or which policies a caller may choose.
+   * receive, and `choices` those that a caller may choose. `indirect` selects policies or their recipients in another way.
    */
-  readonly grantsPolicies?: 'names' | 'indirect';
+  readonly grantsPolicies?: 'names' | 'choices' | 'indirect';
   /**
    * Marks a field that the handler does not change in an existing resource: `always`, or `once-true` for a boolean that
    * cannot be turned off. `lockstep apply` refuses such a change before it writes anything.

@@ -25,7 +25,7 @@ const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...toke
 /** The fields of a request that writes a token role. */
 export const tokenRoleFields = {
   role_name: name,
-  allowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens may have' }),
+  allowed_policies: listField({ grantsPolicies: 'choices', description: 'Policies that tokens may have' }),
   disallowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens must not have' }),
   allowed_policies_glob: listField({ grantsPolicies: 'indirect', description: 'Glob patterns for allowed policies' }),
   disallowed_policies_glob: listField({
