@@ -2853,6 +2853,20 @@ export interface Lease {
   readonly renewable: boolean;
   /** Remaining TTL in seconds. */
   readonly ttl: number;
+  /** The database user's name or the certificate's serial number, if the lease has one. */
+  readonly credential_name: string;
+  /** Absent for a token's lease. */
+  readonly holder: LeaseHolder;
+}
+
+/** Who obtained a lease. A field is empty if its object is deleted or belongs to another namespace. */
+export interface LeaseHolder {
+  readonly display_name: string;
+  readonly entity_id: string;
+  readonly entity_name: string;
+  /** The entity that minted the SVID with which the holder logged in. */
+  readonly host_entity_id: string;
+  readonly host_entity_name: string;
 }
 
 export interface RenewLeaseRequest {

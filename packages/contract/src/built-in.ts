@@ -1,6 +1,7 @@
 // What only the routes of built-in mounts may declare: `sys/`, `auth/token/`, `identity/` and `cubbyhole/`. A mountable
 // engine needs nothing from this module or from built-in-route.ts.
 import type { MfaValidation } from './login-mfa.ts';
+import type { Link } from './provenance.generated.ts';
 
 /** The additional members of a built-in route. */
 export interface BuiltInRouteMembers<Values = never> {
@@ -39,4 +40,6 @@ export interface WrappingTerms {
   readonly ttlSeconds: number;
   /** True if the reply needed no authentication. The token is then short-lived, and is not authentication either. */
   readonly isPublic: boolean;
+  /** The links of the wrapping token that this one replaces. */
+  readonly links?: readonly Link[];
 }

@@ -1,5 +1,7 @@
 import type { ClusterTime } from './cluster-time.ts';
 import type { StateRollback } from './rollback.ts';
+import type { Link } from './provenance.generated.ts';
+import type { ProvenanceBinding } from './provenance.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
@@ -21,6 +23,13 @@ export interface ClusterView {
    * The decision depends on the bundle being unchanged.
    */
   readonly findTrustBundle: (mountPath: string, trustDomain: string) => Promise<string | undefined>;
+  /**
+   * Signs links for a credential that is not stored. A login with the credential inherits them, if it has the result in
+   * `provenanceClaim` or in the extension of `x509/provenance-extension.ts`.
+   *
+   * @returns Base64, or undefined before fact version 7.
+   */
+  readonly signProvenance: (links: readonly Link[], binding: ProvenanceBinding) => string | undefined;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

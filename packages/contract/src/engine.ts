@@ -28,6 +28,8 @@ import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
 import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rules.ts';
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
+import type { CredentialStore } from './credential-store.ts';
+import type { Link } from './provenance.generated.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -180,6 +182,8 @@ export interface LoginGrant {
         readonly metadata: { readonly [key: string]: string };
         /** Aliases are found ignoring case. If true, the login fails instead of using an alias that differs in case. */
         readonly isCaseSensitive?: boolean;
+        /** True if the name changes whenever the client renews its credential, as a fingerprint does. */
+        readonly isEphemeral?: boolean;
       }
     | undefined;
   /** The client's group names, according to this auth method. */
@@ -197,6 +201,10 @@ export interface LoginGrant {
   readonly allowsAddedPolicies?: boolean;
   /** Opaque data passed to the engine's `renew`. Includes at least the role used to log in. */
   readonly payload: Uint8Array;
+  /** The role that the token records. Defaults to the role, or else the user, that was passed to `Call.noteLogin`. */
+  readonly role?: string;
+  /** The links of a credential that the auth method stores. The server adds those of a presented JWT or certificate. */
+  readonly provenance?: readonly Link[] | undefined;
 }
 
 /** A lease or login token, as passed to the engine that issued it. */
@@ -231,6 +239,11 @@ export interface Caller {
    * caller from another namespace, whose names could equal those of this namespace's entities and groups.
    */
   readonly identity: TemplateIdentity;
+  /**
+   * The principals from which the token derives; empty before fact version 7. The server copies them to a lease. Any
+   * other credential must store `handOverLinks(call)`, or carry the result of `ClusterView.signProvenance`.
+   */
+  readonly provenance: readonly Link[];
   /**
    * Returns whether the caller has any capability on a path under `prefix`. Used to decide which mounts the caller may
    * see.
@@ -568,6 +581,9 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * are paused until an operator runs `lockstep lease resume`.
    */
   readonly revoke?: (call: Call, credential: IssuedLeaseOrToken) => Promise<Decision<Fact>>;
+  /** Returns the name by which other systems know a lease's credential, such as a database user's name. */
+  readonly findLeasedName?: ((payload: Uint8Array, state: ReadableState) => string) | undefined;
+  readonly credentials?: CredentialStore<Decision<Fact>> | undefined;
   readonly gauges?: readonly EngineGauge[];
   /**
    * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it if
@@ -647,7 +663,7 @@ export interface EncodedDecision extends EffectDecision<Uint8Array> {
  * });
  */
 export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
-  const { renew, revoke, due, handleDelegated, buildUnlockFact, timers = [], standby = {} } = spec;
+  const { renew, revoke, due, handleDelegated, buildUnlockFact, credentials, timers = [], standby = {} } = spec;
   const encode: DecisionEncoder<Fact> = (call, decision, timer) => {
     const encoded = encodeDecision(decision, spec.facts, encode);
     if (!hasKeyFact(standby, decision.facts ?? [], call.state)) return encoded;
@@ -668,6 +684,11 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
+    findLeasedName: spec.findLeasedName,
+    credentials: credentials && {
+      ...credentials,
+      revoke: async (call, keys) => encode(call, await credentials.revoke(call, keys)),
+    },
     secretFields: [
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],

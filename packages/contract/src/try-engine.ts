@@ -124,6 +124,7 @@ export const harnessCaller: Caller = {
   hasSudo: true,
   entityId: '',
   identity: emptyIdentity,
+  provenance: [],
   hasAccessUnder: () => true,
 };
 
@@ -131,6 +132,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time'> = {
   address: () => 'https://lockstep.example.com',
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
   findTrustBundle: () => Promise.resolve(undefined),
+  signProvenance: () => undefined,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,

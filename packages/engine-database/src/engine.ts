@@ -33,6 +33,7 @@ import { findStaticRole } from './roles/find-role.ts';
 import { importRoutes } from './rotations/import-routes.ts';
 import { rotateStaticRoleIfDue } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
+import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 
@@ -96,6 +97,7 @@ export const database: Engine = defineEngine<DatabaseFact>({
   apply,
   renew: renewLeasedUser,
   revoke: dropLeasedUser,
+  findLeasedName: (payload, state) => resolveDatabaseUsername(state, leasedUserCodec.decode(payload).username),
   due: runScheduledJob,
   externalSystem: findConnectionName,
   timers: [

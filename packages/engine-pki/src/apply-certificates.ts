@@ -47,6 +47,7 @@ export function applyRevocation(
     revocation: ordinal,
     role: existing?.role ?? '',
     names: existing?.names ?? [],
+    links: existing?.links ?? [],
   });
   return buildRevocationResult(at.timeMs);
 }

@@ -50,6 +50,7 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   fc.record({ type: fc.constant('roleDeleted' as const), name: id }),
   fc.record({
     type: fc.constant('certificateIssued' as const),
+    links: fc.constant([]),
     serial: id,
     issuerId: id,
     notAfterSeconds: seconds,

@@ -4,6 +4,7 @@ import { type Fields, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import { bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
+import { formatSerial } from '@lockstep/x509/serials';
 import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
@@ -73,6 +74,7 @@ import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig 
 import { scanExpiringCertificates } from './events/scan-expiry.ts';
 import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/expected-issuer.ts';
 import { vaultFields } from './vault-fields.ts';
+import { certificateStore } from './certificates/credential-store.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -261,6 +263,8 @@ export const pki: Engine = defineEngine<PkiFact>({
   repeatsLostFact,
   gauges: [...certificateGauges, rotationGauge],
   revoke: withRevocationEvents(revokeLeasedCertificate),
+  findLeasedName: (payload) => formatSerial(Buffer.from(payload).toString('hex')),
+  credentials: certificateStore,
   isSelfContained: true,
   // Anyone can start ACME's timers, so they must not use up the quota of the namespace's other timers.
   timers: [

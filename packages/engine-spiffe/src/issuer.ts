@@ -28,6 +28,7 @@ import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { writeCsr } from '@lockstep/x509/write-csr';
+import { buildProvenanceExtension } from '@lockstep/x509/provenance-extension';
 import type { Config, Issuer } from './facts.generated.ts';
 import { backdateMs, refreshIntervalsBeforeUse } from './limits.ts';
 
@@ -114,10 +115,15 @@ export interface X509SvidContent {
   readonly publicKey: PublicKey;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
+  /** The result of `ClusterView.signProvenance`. */
+  readonly provenance?: string | undefined;
 }
 
 /** Signs a leaf certificate (X509-SVID §4), and returns its DER. */
-export function signX509Svid(issuer: Issuer, { spiffeId, dnsNames, publicKey, ...rest }: X509SvidContent): Buffer {
+export function signX509Svid(
+  issuer: Issuer,
+  { spiffeId, dnsNames, publicKey, provenance, ...rest }: X509SvidContent,
+): Buffer {
   const ca = parseIssuerCertificate(issuer.certificate);
   const key = loadCaKey(issuer.caKey.reveal());
   const extensions = [
@@ -127,6 +133,7 @@ export function signX509Svid(issuer: Issuer, { spiffeId, dnsNames, publicKey, ..
     buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     buildAuthorityKeyIdentifier(ca.subjectKeyId),
     buildSubjectAltName({ ...emptyAlternativeNames, dns: dnsNames, uris: [spiffeId] }, { isSubjectEmpty: false }),
+    provenance === undefined ? undefined : buildProvenanceExtension(provenance),
   ].filter((extension) => extension !== undefined);
   const subject = buildSvidSubject(spiffeId, dnsNames);
   const content = { ...rest, issuer: ca.subject, subject, spki: publicKey.spki, extensions };

@@ -22,6 +22,14 @@ import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { type PublicKey, readPublicKey, validatePublicKey } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
+import {
+  appendLinks,
+  createLink,
+  derivePrincipal,
+  type ProvenanceBinding,
+  provenanceClaim,
+} from '@lockstep/contract/provenance';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { renderClaims } from './claims-template.ts';
 import { getIssuerUrl } from './config.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
@@ -148,11 +156,13 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
   const dnsNames = renderDnsNames(role, values);
   requirePermittedDnsNames(issuers.active, dnsNames);
   const serial = generateSerial(call.random);
+  const publicKey = parsePublicKey(item);
   const der = signX509Svid(issuers.active, {
     serial,
     spiffeId,
     dnsNames,
-    publicKey: parsePublicKey(item),
+    publicKey,
+    provenance: signProvenance(call, spiffeId, publicKey),
     notBeforeMs: call.now - backdateMs,
     notAfterMs: expiresMs,
   });
@@ -164,6 +174,12 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
     serial_number: formatSerial(serial.toString('hex')),
     expiration: expiresMs / 1000,
   };
+}
+
+/** Signs the links of the caller and of the SPIFFE ID. */
+function signProvenance(call: Call, spiffeId: string, binding: ProvenanceBinding): string | undefined {
+  const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), getLogTimeMs(call));
+  return call.cluster.signProvenance(appendLinks(call.caller?.provenance ?? [], [own]), binding);
 }
 
 /** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */
@@ -191,6 +207,7 @@ export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFiel
     );
   const jti = role.hasJtiClaim ? { jti: generateUuid(call.random) } : {};
   const entityId = call.caller?.entityId ?? '';
+  const provenance = signProvenance(call, spiffeId, { sub: spiffeId, exp: expiresMs / 1000 });
   const token = await signJwtSvid(call, issuers.active, {
     ...renderClaims(role.claims, values, call.now),
     iss: getIssuerUrl(call, config),
@@ -200,6 +217,7 @@ export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFiel
     exp: expiresMs / 1000,
     ...jti,
     ...(entityId === '' ? {} : { vault: { entity: { id: entityId } } }),
+    ...(provenance === undefined ? {} : { [provenanceClaim]: provenance }),
   });
   const data = { token, spiffe_id: spiffeId, expiration: expiresMs / 1000, ...jti };
   return { reply: { data, warnings }, isSecret: true, isUntracked: true };

@@ -32,6 +32,7 @@ import { roleSettingRoutes } from './role-settings.ts';
 import { secretIdAccessorField, secretIdField, secretIdFields } from './secret-id-fields.ts';
 import { writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
+import { secretIdStore } from './credential-store.ts';
 
 const route = createRouteFactory<AppRoleFact>();
 const nameFields = { role_name: roleNameField };
@@ -148,6 +149,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
     fact.hashes.some((hash) => state.get(secretIdStorageKey({ uid: fact.uid, hash })) !== undefined) &&
     // A purge continues until the role has no secret IDs, but the role still exists here.
     !fact.hasMore,
+  credentials: secretIdStore,
   renew: renewLogin,
   workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,

@@ -5,6 +5,7 @@ import { type FieldValues, integerField, listField, objectListField, textField }
 import { createImportRoute, type ImportDecision } from '@lockstep/contract/import-route';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { handOverLinks } from '@lockstep/contract/provenance';
 import { roleNameField } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
@@ -99,5 +100,6 @@ function parseSecretId(call: Call, { uid }: AppRole, item: FieldValues<typeof it
     boundCidrs: item.cidr_list,
     tokenBoundCidrs: item.token_bound_cidrs,
     metadata: item.metadata,
+    links: handOverLinks(call),
   };
 }

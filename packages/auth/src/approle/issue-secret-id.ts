@@ -2,6 +2,7 @@ import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet } from '@lockstep/net/cidr';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { handOverLinks } from '@lockstep/contract/provenance';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
 import { findSecretId, isSecretIdLive } from './find-secret-id.ts';
@@ -49,6 +50,7 @@ export function issueSecretId(
       role.tokenSettings?.boundCidrs ?? [],
     ),
     metadata: fields.metadata,
+    links: handOverLinks(call),
   };
   const former = call.state.get(secretIdStorageKey(issued));
   const repeated = listSupersededHashes(call, role);

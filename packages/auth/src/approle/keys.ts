@@ -16,8 +16,10 @@ export function secretIdStorageKey({ uid, hash }: { readonly uid: string; readon
   return `${secretIdPrefix(uid)}${hash}`;
 }
 
+export const allSecretIdsPrefix = 'secret-id/';
+
 export function secretIdPrefix(uid: string): string {
-  return `secret-id/${uid}/`;
+  return `${allSecretIdsPrefix}${uid}/`;
 }
 
 export function accessorPrefix(uid: string): string {

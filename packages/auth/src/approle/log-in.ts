@@ -13,6 +13,7 @@ import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { getSecretIdLinks } from './credential-store.ts';
 
 /**
  * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
@@ -49,18 +50,19 @@ export function logIn(
   if (isOutside(issued?.boundCidrs ?? [])) throw refuse("the client address is outside the secret ID's cidr_list");
   if (issued !== undefined && mayHaveLostUses(call, issued))
     throw refuse('the secret ID has a use limit and predates a restore or recovery');
+  const grant = buildGrant(role, {
+    roleName: role.name,
+    uid: role.uid,
+    tokenBoundCidrs: issued?.tokenBoundCidrs ?? [],
+    metadata: issued?.metadata ?? [],
+  });
   return {
     facts:
       issued === undefined || issued.numUses === 0
         ? []
         : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
     reply: {},
-    login: buildGrant(role, {
-      roleName: role.name,
-      uid: role.uid,
-      tokenBoundCidrs: issued?.tokenBoundCidrs ?? [],
-      metadata: issued?.metadata ?? [],
-    }),
+    login: { ...grant, provenance: issued === undefined ? [] : getSecretIdLinks(call.mount, issued) },
   };
 }
 

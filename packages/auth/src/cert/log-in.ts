@@ -166,6 +166,7 @@ function buildGrant(
   return {
     alias: {
       name: getAliasName(names) ?? certificate.fingerprint256,
+      ...(getAliasName(names) === undefined ? { isEphemeral: true } : {}),
       metadata: readConfig(call).hasAliasMetadata ? metadata : {},
     },
     groups: [],

@@ -2,6 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import type { Secret } from '@lockstep/contract/secret';
 import { type StoredTokenSettings, storedTokenSettingsCodec } from '@lockstep/contract/token-settings.generated';
+import { type Link, linkCodec } from '@lockstep/contract/provenance.generated';
 
 export interface Pair {
   readonly key: string;
@@ -377,6 +378,10 @@ export interface PendingLogin {
   readonly isCompleted: boolean;
   /** Absent before fact version 6. */
   readonly deferred: DeferredChanges | undefined;
+  /** The links of the first phase, including its alias. Requires fact version 7. */
+  readonly links: readonly Link[];
+  /** The login's role, or its user if the auth method has no roles. Requires fact version 7. */
+  readonly role: string;
 }
 export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
   id: wire.text(1),
@@ -391,6 +396,8 @@ export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
   payload: wire.bytes(10),
   isCompleted: wire.bool(11),
   deferred: wire.embed(12, deferredChangesCodec),
+  links: wire.repeatedEmbed(13, linkCodec),
+  role: wire.text(14),
 });
 
 export type IdentityFact =

@@ -43,6 +43,18 @@ export function openBatchToken(
   state: Parameters<typeof lookupToken>[0],
   { presented, nowMs }: { readonly presented: Secret; readonly nowMs: number },
 ): Token | undefined {
+  const issued = decryptBatchToken(host, presented);
+  if (issued === undefined) return undefined;
+  if (nowMs >= issued.expiresMs || issued.createdMs > nowMs + batchTokenLeadMsMax) return undefined;
+  const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
+  return isOrphaned ? undefined : issued;
+}
+
+/** Returns the record of a batch token that this cluster issued, even if the token is no longer valid. */
+export function decryptBatchToken(
+  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
+  presented: Secret,
+): Token | undefined {
   const text = presented.reveal();
   if (
     text.length > batchTokenLengthMax ||
@@ -51,10 +63,7 @@ export function openBatchToken(
     return undefined;
   const opened = host.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
-  const issued = shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), host.timeOffsetMs());
-  if (nowMs >= issued.expiresMs || issued.createdMs > nowMs + batchTokenLeadMsMax) return undefined;
-  const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
-  return isOrphaned ? undefined : issued;
+  return shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), host.timeOffsetMs());
 }
 
 const toToken = (issued: IssuedToken): Token => ({ ...issued, renewedMs: 0, isReleased: false });

@@ -1,5 +1,5 @@
 import type { Secret } from '@lockstep/contract/secret';
-import { generateAccessor, generateToken } from './generate-token.ts';
+import { generateAccessor, generateToken, deriveAccessor } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';
@@ -34,7 +34,7 @@ export function createRootToken(
   const issued = tokenFacts.encode({
     type: 'tokenIssued',
     id: deriveTokenId(salt, token),
-    accessor: generateAccessor(random),
+    accessor: options.token === undefined ? deriveAccessor(token) : generateAccessor(random),
     policies: ['root'],
     displayName,
     meta: [],

@@ -7,7 +7,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type { createTokenFields } from './create-fields.ts';
-import { generateAccessor, generateToken } from './generate-token.ts';
+import { generateAccessor, generateToken, deriveAccessor } from './generate-token.ts';
 import { generateBatchTokenId, isBatchToken, sealBatchToken } from './batch-token.ts';
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';
@@ -24,6 +24,9 @@ import { resolveChildPolicies } from './token-policies.ts';
 import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
+import { handOverLinks, provenanceFactVersion, requireLinksWithinLimit } from '@lockstep/contract/provenance';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { appendIdentityLinks, withLinks } from './links.ts';
 
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
@@ -124,9 +127,9 @@ function createService(
   const token = request.id === '' ? generateToken(call.random) : parseCustomToken(request.id);
   const id = deriveTokenId(readSalt(call.state), token);
   const ttl = isNonExpiring({ request, parent, policies }) ? undefined : resolveTtl(call, request);
-  const issued: IssuedToken = {
+  const issued = inheritLinks(call, request, {
     id,
-    accessor: generateAccessor(call.random),
+    accessor: request.id === '' ? deriveAccessor(token) : generateAccessor(call.random),
     policies,
     displayName: formatDisplayName(request.display_name),
     meta: toTokenMetadataPairs(request.meta),
@@ -144,7 +147,7 @@ function createService(
     namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
-  };
+  });
   const superseded = listSupersededIds(call);
   requireUnusedId(call, { id, superseded });
   return {
@@ -161,6 +164,17 @@ function createService(
       ...formatTtlWarnings(ttl),
     },
   };
+}
+
+/** Gives a new token the links of its creator, and those of its `entity_alias`. */
+function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: IssuedToken): IssuedToken {
+  if (call.factVersion < provenanceFactVersion) return token;
+  const timeMs = getLogTimeMs(call);
+  const inherited = token.parentId === '' ? handOverLinks(call) : (call.caller?.provenance ?? []);
+  const identity = { mount: call.mount, alias: { name, metadata: {} }, entityId: token.entityId };
+  const linked = withLinks(token, name === '' ? inherited : appendIdentityLinks(inherited, identity, timeMs), timeMs);
+  requireLinksWithinLimit(linked.links);
+  return linked;
 }
 
 function resolvePolicies(
@@ -227,7 +241,7 @@ function createBatch(
   const policies = resolvePolicies(call, request, { parent, mode });
   if (policies.includes('root')) throw new LockstepError('invalid-input', 'batch tokens cannot be root tokens');
   const ttl = resolveTtl(call, request);
-  const issued: IssuedToken = {
+  const issued = inheritLinks(call, request, {
     ...tokenDefaults,
     id: generateBatchTokenId(call.random),
     accessor: '',
@@ -247,7 +261,7 @@ function createBatch(
     namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
-  };
+  });
   const given = {
     token: sealBatchToken(host, issued).revealText(),
     ttlSeconds: ttl.seconds,

@@ -3,7 +3,16 @@ import type { IssuedToken } from './facts.generated.ts';
 /** Default values for the optional settings of an `IssuedToken`. */
 export const tokenDefaults: Pick<
   IssuedToken,
-  'isIndexed' | 'loginMount' | 'loginPayload' | 'maxTtlSeconds' | 'boundCidrs' | 'entityId' | 'role' | 'namespace'
+  | 'isIndexed'
+  | 'loginMount'
+  | 'loginPayload'
+  | 'maxTtlSeconds'
+  | 'boundCidrs'
+  | 'entityId'
+  | 'role'
+  | 'namespace'
+  | 'links'
+  | 'loginRole'
 > = {
   isIndexed: true,
   loginMount: '',
@@ -13,4 +22,6 @@ export const tokenDefaults: Pick<
   entityId: '',
   role: '',
   namespace: '',
+  links: [],
+  loginRole: '',
 };

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
 import { accessorLength, tokenRandomBytes } from './limits.ts';
@@ -11,4 +12,12 @@ export function generateToken(random: Random): Secret {
 
 export function generateAccessor(random: Random): string {
   return generateAlphanumeric(random, accessorLength);
+}
+
+/**
+ * Returns the accessor of a token from {@link generateToken}. Links name a token by its accessor, so a leaked token leads
+ * to what derives from it even after its revocation. A custom token could be guessed from its hash, and gets a random one.
+ */
+export function deriveAccessor(token: Secret): string {
+  return generateAccessor(() => hash('sha512', `accessor ${token.revealText()}`, 'buffer'));
 }

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { generateBatchTokenId, sealBatchToken } from './batch-token.ts';
-import { generateAccessor, generateToken } from './generate-token.ts';
+import { deriveAccessor, generateToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { tokenStorageKey } from './keys.ts';
@@ -15,6 +15,8 @@ import type { TokenEngineHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
+import { requireLinksWithinLimit } from '@lockstep/contract/provenance';
+import { appendIdentityLinks, withLinks } from './links.ts';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
@@ -24,13 +26,7 @@ export interface LoginToken {
   readonly warnings: readonly string[];
 }
 
-/**
- * Issues an orphan token with the login's policies and a TTL bounded by the role and the auth mount.
- *
- * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
- * policies, TTL or use limit are not allowed.
- */
-export function issueLoginToken(options: {
+interface LoginTokenOptions {
   readonly tokens: Pick<ReadableState, 'get'>;
   readonly host: Pick<TokenEngineHost, 'sealToken' | 'timeOffsetMs'>;
   readonly mount: MountView;
@@ -42,7 +38,15 @@ export function issueLoginToken(options: {
   readonly entityId: string;
   readonly now: number;
   readonly random: Call['random'];
-}): LoginToken {
+}
+
+/**
+ * Issues an orphan token with the login's policies and a TTL bounded by the role and the auth mount.
+ *
+ * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
+ * policies, TTL or use limit are not allowed.
+ */
+export function issueLoginToken(options: LoginTokenOptions): LoginToken {
   const { login, mount, now, random } = options;
   const { tokenSettings } = login;
   requireAllowedAddress(login, options.address);
@@ -51,10 +55,10 @@ export function issueLoginToken(options: {
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
   if (ttl.seconds === 0)
     throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
-  const issued: IssuedToken = {
+  const issued = inheritLinks(options, {
     ...tokenDefaults,
     id: makesBatch ? generateBatchTokenId(random) : deriveTokenId(readSalt(options.tokens), token),
-    accessor: makesBatch ? '' : generateAccessor(random),
+    accessor: makesBatch ? '' : deriveAccessor(token),
     policies: resolveLoginPolicies(login),
     displayName: [mount.path.slice('auth/'.length, -1), login.displayName]
       .filter((part) => part !== '')
@@ -79,7 +83,8 @@ export function issueLoginToken(options: {
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
     boundCidrs: tokenSettings.bindsToAddress ? [toHostCidr(options.address)] : tokenSettings.boundCidrs,
     entityId: options.entityId,
-  };
+    loginRole: login.role ?? '',
+  });
   const clientToken = makesBatch ? sealBatchToken(options.host, issued) : token;
   return {
     record: makesBatch
@@ -91,6 +96,16 @@ export function issueLoginToken(options: {
     auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,
   };
+}
+
+/** Adds the links of the presented credential, the alias and the entity. A grant has none before fact version 7. */
+function inheritLinks({ login, mount, entityId, now, host }: LoginTokenOptions, token: IssuedToken): IssuedToken {
+  const { provenance, alias } = login;
+  if (provenance === undefined) return token;
+  const timeMs = now + host.timeOffsetMs();
+  const linked = withLinks(token, appendIdentityLinks(provenance, { mount, alias, entityId }, timeMs), timeMs);
+  requireLinksWithinLimit(linked.links);
+  return linked;
 }
 
 function requireAllowedAddress({ tokenSettings, allowsAnyLoginAddress }: LoginGrant, address: string): void {

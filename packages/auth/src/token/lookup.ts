@@ -9,6 +9,9 @@ import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
 import { decodeTokenRecord, shiftTokenBack, type TokenRecord } from './token-record.ts';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
+import { appendLinks } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { getTokenLinks } from './links.ts';
 
 /** A validated token. `id` is its keyed hash; the token value is not stored. */
 export type Token = TokenRecord;
@@ -109,6 +112,12 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
     child = parent;
   }
   return lineage;
+}
+
+/** Returns a token's links. A token from before fact version 7 stores none, and derives from its ancestors. */
+export function readTokenLinks(state: TokenState, token: Token): readonly Link[] {
+  if (token.links.length > 0) return token.links;
+  return getTokenLineage(state, token).map(getTokenLinks).reduceRight(appendLinks);
 }
 
 /**

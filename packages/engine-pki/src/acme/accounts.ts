@@ -37,7 +37,7 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
     status: 'valid',
     createdMs: call.now,
     directory: directory.path,
-    binding: await verifyExternalAccountBinding(request, jwk),
+    ...(await verifyExternalAccountBinding(request, jwk)),
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAccountIdWithSubnetHash(call, directory.config) : generateUuid(call.random);
@@ -88,16 +88,16 @@ function parseContacts(raw: unknown): readonly string[] | undefined {
 }
 
 /**
- * Verifies the external account binding and returns its ID. Returns an empty string if the binding is optional and
+ * Verifies the external account binding and returns its ID and links. Both are empty if the binding is optional and
  * absent.
  */
 async function verifyExternalAccountBinding(
   { call, directory, header, payload = {} }: AcmeRequest,
   jwk: AcmeKey,
-): Promise<string> {
+): Promise<Pick<AcmeAccount, 'binding' | 'links'>> {
   const binding = payload['externalAccountBinding'];
   if (binding === undefined) {
-    if (directory.config.eabPolicy === 'not-required') return '';
+    if (directory.config.eabPolicy === 'not-required') return { binding: '', links: [] };
     throw new AcmeProblem('externalAccountRequired', 'a new account requires an external account binding: see new-eab');
   }
   const reject = (detail: string): never => {
@@ -117,7 +117,7 @@ async function verifyExternalAccountBinding(
   if (wasWrittenBeforeRollback(call, eabStorageKey(kid)))
     return reject('predates a restore or recovery: request a new one');
   if (parseJwk(parseJwsPayload(jws)).json !== jwk.json) return reject('must contain the account key');
-  return kid;
+  return { binding: kid, links: existing.links };
 }
 
 /** Reads an account, updates its contacts, or deactivates it permanently. */

@@ -14,6 +14,7 @@ import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { handOverLinks } from '@lockstep/contract/provenance';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';
@@ -190,7 +191,9 @@ export async function createEabKey(call: Call, values: DirectoryPathParams): Pro
   const directory = buildDirectoryPath(values);
   return {
     isSecret: true,
-    facts: [{ type: 'acmeBindingCreated', id, binding: { key, createdMs: call.now, directory } }],
+    facts: [
+      { type: 'acmeBindingCreated', id, binding: { key, createdMs: call.now, directory, links: handOverLinks(call) } },
+    ],
     reply: {
       data: {
         id,

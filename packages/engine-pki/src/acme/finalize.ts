@@ -37,7 +37,7 @@ export async function finalizeOrder(
     throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
   const csr = parseCsr(payload['csr']);
   checkCsrNames(csr, order.identifiers);
-  const decision = await issueForOrder(request, current, csr);
+  const decision = await issueForOrder(request, account, current, csr);
   const fact = decision.facts?.find((each) => each.type === 'certificateIssued');
   if (fact === undefined) throw new Error('invariant broken: an ACME certificate must be stored');
   const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finalizedOrderRetentionMs };
@@ -76,6 +76,7 @@ function checkCsrNames(csr: VerifiedCsr, identifiers: readonly string[]): void {
 
 function issueForOrder(
   { call, directory }: AcmeRequest,
+  { account }: StoredAcmeAccount,
   { order }: OrderWithStatus,
   csr: VerifiedCsr,
 ): Promise<Decision<PkiFact>> {
@@ -100,6 +101,7 @@ function issueForOrder(
     userIds: [],
     publicKey: csr.publicKey,
     key: undefined,
+    links: account.links,
     warnings: [],
   });
 }

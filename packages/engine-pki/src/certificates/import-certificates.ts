@@ -60,7 +60,14 @@ async function importCertificates(call: Call, items: readonly Item[]): Promise<I
     const issuerId = before?.issuerId ?? (await findSignerId(call, certificate, issuers));
     const common = { serial, issuerId, notAfterSeconds: certificate.notAfterMs / 1000 };
     if (before === undefined)
-      facts.push({ type: 'certificateIssued', ...common, certificate: der, role: '-', names: listNames(certificate) });
+      facts.push({
+        type: 'certificateIssued',
+        ...common,
+        certificate: der,
+        role: '-',
+        names: listNames(certificate),
+        links: [],
+      });
     // A revoked root is not listed in its own CRL.
     const isOwnIssuer = issuers.some(({ id, issuer }) => id === issuerId && issuer.certificate.serial === serial);
     if (revocation_time === 0 || before?.revokedAtMs !== undefined || isOwnIssuer) continue;

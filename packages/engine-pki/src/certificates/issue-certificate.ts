@@ -7,6 +7,8 @@ import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import * as oids from '@lockstep/x509/oids';
 import type { VerifiedCsr } from '@lockstep/x509/verify-csr';
 import { generateSerial } from '@lockstep/x509/serials';
+import { handOverLinks } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
 import {
   parseRequestedNames,
   type OutputFormatParams,
@@ -86,6 +88,8 @@ export interface LeafRequest {
   readonly key: KeyPair | undefined;
   /** If set, the reply warns about the parts of this CSR that the certificate omits. */
   readonly csr?: VerifiedCsr;
+  /** The links of a requester that has no token. */
+  readonly links?: readonly Link[];
   readonly warnings: readonly string[];
 }
 
@@ -143,6 +147,7 @@ export async function decideLeafIssuance(
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
       names: listCommonNameAndSans(names),
+      links: request.links ?? handOverLinks(call),
     },
     values,
   );
@@ -161,17 +166,20 @@ export interface SignedLeaf {
   readonly isStored: boolean;
   readonly isLeased: boolean;
   readonly names: readonly string[];
+  readonly links: readonly Link[];
 }
 
 export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
-  const { certificate, serial, signer, validity, role, names } = leaf;
+  const { certificate, serial, signer, validity, role, names, links } = leaf;
   const { warnings, notAfterMs } = validity;
   const data = formatIssuance({ certificate, serial, ...validity, issuer: signer.issuer, key: leaf.key }, request);
   const reply = warnings.length === 0 ? { data } : { data, warnings };
   if (!leaf.isStored) return { isUntracked: true, reply };
   const notAfterSeconds = notAfterMs / 1000;
   return {
-    facts: [{ type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names }],
+    facts: [
+      { type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names, links },
+    ],
     expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     ...(leaf.isLeased ? { lease: buildLease(leaf) } : {}),
     reply,

@@ -13,6 +13,7 @@ import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
 import { buildTbsCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
+import { handOverLinks } from '@lockstep/contract/provenance';
 import { checkSignatureBits } from '../issuers/ca-fields.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
@@ -115,6 +116,7 @@ export async function signVerbatim(
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
       names: [...new Set(all.filter((name) => name !== ''))],
+      links: handOverLinks(call),
     },
     values,
   );

@@ -69,7 +69,7 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
       ...key.facts,
       ...(await buildIssuerChangeFacts(existing.issuers, [{ id: issuerId, record }])),
       ...buildSetDefaultIssuerFacts(call, issuerId),
-      { type: 'certificateIssued', serial, issuerId, notAfterSeconds, certificate, role: '-', names },
+      { type: 'certificateIssued', serial, issuerId, notAfterSeconds, certificate, role: '-', names, links: [] },
     ],
     reply: buildReplyWithWarnings(
       {

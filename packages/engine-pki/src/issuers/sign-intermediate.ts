@@ -108,7 +108,9 @@ export async function signIntermediate(
   const { commonName, alternatives } = caNames.names;
   const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
   return {
-    facts: [{ type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names }],
+    facts: [
+      { type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names, links: [] },
+    ],
     expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     reply: buildReplyWithWarnings(
       {

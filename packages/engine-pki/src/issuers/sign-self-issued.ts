@@ -73,6 +73,7 @@ export async function signSelfIssued(
         notAfterSeconds,
         certificate,
         role: '-',
+        links: [],
         names: original.names,
       },
     ],

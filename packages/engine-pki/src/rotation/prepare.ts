@@ -247,6 +247,7 @@ function storeCertificate(draft: RotationDraft, { issuer }: IssuerEntry, issuerI
     notAfterSeconds: notAfterMs / 1000,
     certificate: der,
     role: '-',
+    links: [],
     names,
   });
 }

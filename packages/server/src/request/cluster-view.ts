@@ -7,6 +7,8 @@ import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine
 import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { signLinks } from '@lockstep/auth/token/signed-links';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { EngineRunner, StateReader } from './host-interfaces.ts';
@@ -17,7 +19,9 @@ import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: StandbyWaiter & Pick<StateReader, 'rollback' | 'time'> & Pick<EngineRunner, 'createInternalCall'>,
+  host: StandbyWaiter &
+    Pick<StateReader, 'rollback' | 'time' | 'factVersion'> &
+    Pick<EngineRunner, 'createInternalCall'>,
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   log: Pick<ReplicatedLog, 'listMembers'>,
   now: TimeMs,
@@ -55,6 +59,8 @@ export function createClusterView(
       if (mount?.view.path !== `${path}/`) return undefined;
       return await findEngine(mount)?.findTrustBundle?.(host.createInternalCall(mount.view, now, signal), trustDomain);
     },
+    signProvenance: (links, binding) =>
+      host.factVersion < provenanceFactVersion ? undefined : signLinks(host.state(clusterMounts.token), links, binding),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {

@@ -11,9 +11,11 @@ import {
   findMountByPath,
   findMountById,
   readMountTable,
+  type MountTable,
 } from '@lockstep/engine-system/mount-table';
-import { getMountInNamespace, getSiblingMounts } from '@lockstep/storage/mounts';
-import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
+import { getMountInNamespace, getSiblingMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { rootNamespace, splitMountId, type NamespaceId } from '@lockstep/contract/ids';
+import type { CredentialStore } from '@lockstep/contract/credential-store';
 import type { MountRouter } from './host-interfaces.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
@@ -121,4 +123,28 @@ export function findEngineForScheduledJob(
   if (builtIn === undefined) return findMountedEngine(host.state(getSiblingMounts(id).system), id);
   if (!isNamespaceLive(host, namespace)) return undefined;
   return { view: createBuiltInView(host, readScope(host, namespace), builtIn), engine: builtIn.engine };
+}
+
+/** A mount whose engine stores credentials. */
+export interface CredentialMount {
+  readonly view: MountView;
+  readonly store: CredentialStore;
+}
+
+const credentialMounts = new WeakMap<MountTable, readonly CredentialMount[]>();
+
+export function listCredentialMounts(
+  host: Pick<MountRouter, 'state'>,
+  namespace: NamespaceId,
+): readonly CredentialMount[] {
+  const state = getRoutingState(host, getNamespaceMounts(namespace));
+  const table = readMountTable(state);
+  const mounts =
+    credentialMounts.get(table) ??
+    table.mounts.flatMap(({ id }) => {
+      const mount = findMountedEngine(state, id);
+      return mount?.engine.credentials === undefined ? [] : [{ view: mount.view, store: mount.engine.credentials }];
+    });
+  credentialMounts.set(table, mounts);
+  return mounts;
 }

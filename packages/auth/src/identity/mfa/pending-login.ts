@@ -15,13 +15,21 @@ export const mfaRequiredWarning =
 export function suspendLogin(
   { now, random }: Pick<Call, 'now' | 'random'>,
   login: LoginGrant,
-  origin: Pick<PendingLogin, 'entityId' | 'mountId' | 'path' | 'address' | 'deferred'>,
+  origin: Pick<PendingLogin, 'entityId' | 'mountId' | 'path' | 'address' | 'deferred' | 'links'>,
   constraints: readonly MfaConstraint[],
 ): { readonly fact: IdentityFact; readonly auth: AuthReply } {
   const requestId = generateUuid(random);
-  const { displayName, tokenSettings, payload } = login;
+  const { displayName, tokenSettings, payload, role = '' } = login;
   const metadata = Object.entries(login.metadata).map(([key, value]) => ({ key, value }));
-  const pending = { ...origin, displayName, metadata, tokenSettings, payload, expiresMs: now + pendingLoginTtlMs };
+  const pending = {
+    ...origin,
+    displayName,
+    metadata,
+    tokenSettings,
+    payload,
+    role,
+    expiresMs: now + pendingLoginTtlMs,
+  };
   return {
     fact: { type: 'pendingLoginStored', id: derivePendingLoginId(requestId), ...pending, isCompleted: false },
     auth: {
@@ -46,7 +54,8 @@ export function suspendLogin(
 }
 
 /** Rebuilds a suspended login. Its first phase has already checked the client's address. */
-export function resumeLogin({ displayName, metadata, tokenSettings, payload, deferred }: PendingLogin): LoginGrant {
+export function resumeLogin(pending: PendingLogin): LoginGrant {
+  const { displayName, metadata, tokenSettings, payload, deferred, role, links } = pending;
   return {
     alias: deferred && { name: deferred.aliasName, metadata: toRecord(deferred.aliasMetadata) },
     groups: deferred?.groups ?? [],
@@ -55,6 +64,8 @@ export function resumeLogin({ displayName, metadata, tokenSettings, payload, def
     metadata: toRecord(metadata),
     tokenSettings: parseStoredTokenSettings(tokenSettings),
     payload,
+    role,
+    provenance: links,
   };
 }
 

@@ -6,6 +6,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
+import { provenanceClaim } from '@lockstep/contract/provenance';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcConfigStorageKey } from '../keys.ts';
 import { jwksCacheSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
@@ -72,7 +73,8 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     exp: seconds + role.ttlSeconds,
     namespace: call.namespace.id,
   };
-  const token = await new SignJWT(claims)
+  const provenance = call.cluster.signProvenance(caller.provenance, { sub: claims.sub, exp: claims.exp });
+  const token = await new SignJWT({ ...claims, [provenanceClaim]: provenance })
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })
     .sign(loadStoredPrivateKey(signing.pkcs8));
   return pinDefaultIssuer(call, {

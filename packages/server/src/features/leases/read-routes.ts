@@ -2,9 +2,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { getCallScope } from '../../request/scope.ts';
+import { findLeasedName, readLeaseLinks } from '../access/credentials.ts';
+import { findHolder } from '../access/holder.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: StateReader, call: LeaseCall, id: string): Lease {
@@ -29,6 +33,22 @@ export function describeLease(host: StateReader, call: LeaseCall, id: string): J
     last_renewal: lease.renewedMs === 0 ? null : rfc3339(lease.renewedMs),
     renewable: lease.isRenewable && !isEnding,
     ttl: Math.max(0, Math.floor((lease.expiresMs - call.now) / 1_000)),
+    ...('payload' in lease
+      ? { credential_name: findLeasedName(host, lease), holder: describeHolder(host, call, lease) }
+      : {}),
+  };
+}
+
+/** Omits the accessor, because the `default` policy allows a lookup, and a holder from another namespace. */
+function describeHolder(host: StateReader, call: LeaseCall, lease: Lease): JsonObject {
+  const holder = findHolder(host, getCallScope(call), readLeaseLinks(host, lease));
+  const token = readTokenRecord(host.state(clusterMounts.token), lease.tokenId);
+  return {
+    display_name: token !== undefined && getTokenNamespace(token) === call.namespace.id ? token.displayName : '',
+    entity_id: holder.entity?.id ?? '',
+    entity_name: holder.entity?.name ?? '',
+    host_entity_id: holder.host?.id ?? '',
+    host_entity_name: holder.host?.name ?? '',
   };
 }
 

@@ -52,7 +52,12 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
           const response = requireWrapping(host, call, fields.token);
           const { found } = response;
           const path = getCreationPath(call, response);
-          const terms = { path, ttlSeconds: found.ttlSeconds, isPublic: isPublicWrappingToken(found) };
+          const terms = {
+            path,
+            ttlSeconds: found.ttlSeconds,
+            isPublic: isPublicWrappingToken(found),
+            links: found.links,
+          };
           return { ...unwrap(response), builtIn: { kind: 'wrap-reply', terms } };
         },
       }),

@@ -17,6 +17,8 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { MfaPasscodes, MfaValidation } from '@lockstep/contract/login-mfa';
 import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { appendIdentityLinks } from '@lockstep/auth/token/links';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { deferLoginChanges, type MethodCompletion, removeOutdatedPendingLogins } from './deferred-login.ts';
@@ -92,10 +94,12 @@ function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly 
   const { mount, path, address } = login.origin;
   const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
   const deferred = deferLoginChanges(call, host.state(getCallScope(call).mounts.identity), login);
+  const identity = { mount, alias: grant.alias, entityId: '' };
+  const links = grant.provenance ? appendIdentityLinks(grant.provenance, identity, getLogTimeMs(call)) : [];
   const { fact, auth } = suspendLogin(
     call,
     grant,
-    { entityId, mountId: mount.id, path, address, deferred },
+    { entityId, mountId: mount.id, path, address, deferred, links },
     constraints,
   );
   const response = { record: undefined, auth, warnings: [mfaRequiredWarning] };

@@ -60,7 +60,12 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
-      const hooks = { trace, noteLogin, chargeLogin: () => chargeRoleQuota(subject.role ?? '') };
+      const hooks = {
+        trace,
+        noteLogin,
+        getSubject: () => subject,
+        chargeLogin: () => chargeRoleQuota(subject.role ?? ''),
+      };
       const outcome = await decideAndCommit(host, { request, admitted, deadline, number: attempt, ...hooks });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };

@@ -1,6 +1,6 @@
 import { tokenDefaults } from '@lockstep/auth/token/facts';
 import { type IssuedToken, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { generateAccessor, generateToken } from '@lockstep/auth/token/generate-token';
+import { deriveAccessor, generateToken } from '@lockstep/auth/token/generate-token';
 import { deriveTokenId, readSalt } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
@@ -12,6 +12,10 @@ import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { withLinks } from '@lockstep/auth/token/links';
+import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
+import { appendLinks, linksPerCredentialMax, provenanceFactVersion } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
@@ -42,7 +46,7 @@ export function buildWrappingToken(
   host: StateReader,
   admitted: AdmittedRequest,
   reply: Reply,
-  { path, isPublic, ttlSeconds: requestedSeconds }: WrappingTerms,
+  { path, isPublic, ttlSeconds: requestedSeconds, links }: WrappingTerms,
 ): WrappingTokenFacts {
   const { now, random, factVersion } = admitted.call;
   const value = Buffer.from(JSON.stringify(reply));
@@ -56,10 +60,12 @@ export function buildWrappingToken(
   const namespace = encodeNamespaceId(scope.id);
   const token = generateToken(random);
   const id = deriveTokenId(readSalt(host.state(clusterMounts.token)), token);
-  const accessor = generateAccessor(random);
+  const accessor = deriveAccessor(token);
+  const record = buildRecord({ id, accessor, path, namespace, ttlSeconds, createdMs: now });
+  const hasLinks = !isPublic && factVersion >= provenanceFactVersion;
   const issued = tokenFacts.encode({
     type: 'tokenIssued',
-    ...buildRecord({ id, accessor, path, namespace, ttlSeconds, createdMs: now }),
+    ...(hasLinks ? withLinks(record, inheritLinks(host, admitted, reply, links), now + host.time.offsetMs) : record),
     ...(isPublic ? getPublicWrappingFields(admitted.scope, path) : {}),
   });
   const marked = tokenFacts.encode({ type: 'tokenDependentAdded', id, namespace });
@@ -77,6 +83,21 @@ export function buildWrappingToken(
     expects: slot.expects,
     wrapped: wrappedAccessor === undefined ? wrapped : { ...wrapped, wrappedAccessor },
   };
+}
+
+/**
+ * Returns the links of the replaced or the wrapped token, and the caller's. It never fails, because the reply would be
+ * lost. After many rewraps it omits earlier callers, who could as well have unwrapped the reply.
+ */
+function inheritLinks(
+  host: StateReader,
+  { caller, scope }: AdmittedRequest,
+  { auth }: Reply,
+  replaced: readonly Link[] | undefined,
+): readonly Link[] {
+  const links =
+    replaced ?? (auth && readTokenRecordByAccessor(host.state(clusterMounts.token), scope.id, auth.accessor)?.links);
+  return appendLinks(links?.slice(0, linksPerCredentialMax) ?? [], caller?.provenance ?? []);
 }
 
 function buildRecord(

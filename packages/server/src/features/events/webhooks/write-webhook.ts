@@ -68,7 +68,8 @@ export function writeWebhook(host: TokenVerifier, call: Call, values: Values): D
     throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
   // The webhook takes the policies of the client that edited it last. Otherwise a client could redirect a more
   // privileged webhook to its own server.
-  const webhook = { name, ...mergeSettings(values, before), policies: caller.policies, entityId: caller.entityId };
+  const { policies, entityId, provenance: links } = caller;
+  const webhook = { name, ...mergeSettings(values, before), policies, entityId, links };
   if (resolveWebhookAcl(host, webhook) === undefined)
     throw new LockstepError('denied', 'permission denied', {
       hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
@@ -76,7 +77,10 @@ export function writeWebhook(host: TokenVerifier, call: Call, values: Values): D
   return { facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }], reply: {} };
 }
 
-function mergeSettings(values: Values, before: Webhook | undefined): Omit<Webhook, 'name' | 'policies' | 'entityId'> {
+function mergeSettings(
+  values: Values,
+  before: Webhook | undefined,
+): Omit<Webhook, 'name' | 'policies' | 'entityId' | 'links'> {
   const current = before ?? defaults;
   const key = values.secret === undefined ? current.key : parseSigningKey(values.secret);
   if (key === undefined) throw fieldError('secret', 'is required');

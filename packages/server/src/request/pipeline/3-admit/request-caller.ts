@@ -2,12 +2,16 @@
 // They are in classes because V8 defines the getters of an object literal again for each object.
 import { toMetadataMap } from '@lockstep/auth/identity/read-identity';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import { getTokenNamespace, readTokenLinks } from '@lockstep/auth/token/lookup';
 import type { Caller, RequestNetworkOrigin } from '@lockstep/contract/engine';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { Principal } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
@@ -51,6 +55,12 @@ export class RequestCaller implements Caller {
     return listRequiredAclChecks(this.#principal.acl, this.#target).every(({ acl, path }) => acl.allowsSudo(path));
   }
 
+  get provenance(): readonly Link[] {
+    if (this.#host.factVersion < provenanceFactVersion) return [];
+    const tokens = ignoreConflicts(this.#host.state(clusterMounts.token), "a token's links never change");
+    return readTokenLinks(tokens, this.#principal.token);
+  }
+
   get identity(): TemplateIdentity {
     const { identity, token } = this.#principal;
     if (identity === undefined || this.isFromOtherNamespace) return emptyIdentity;
@@ -67,6 +77,8 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   readonly address: string;
   readonly requestId: string;
   readonly sentPath: string | undefined;
+  /** A login inherits the certificate's links only if it read it. Otherwise the certificate may be a proxy's. */
+  wasCertificateRead = false;
   readonly #request: ApiRequest;
 
   constructor(request: ApiRequest) {
@@ -88,6 +100,7 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   }
 
   get certificate(): Uint8Array | undefined {
+    this.wasCertificateRead = true;
     return this.#request.clientCertificate?.();
   }
 

@@ -44,6 +44,8 @@ interface Attempt {
   readonly number: number;
   readonly trace: RequestTrace | undefined;
   readonly noteLogin: (subject: LoginRoleAndUser) => void;
+  /** Returns what the handler has passed to `noteLogin`. */
+  readonly getSubject: () => LoginRoleAndUser;
   /** Counts a verified login against the quota of the role that the handler noted. */
   readonly chargeLogin: () => Promise<void>;
 }
@@ -71,7 +73,7 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
   const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
   const results = previous?.results ?? [];
-  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, expects, previous: results });
+  const grants = buildIssuedCredentialFacts(host, { ...attempt, decision, expects, previous: results });
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
   const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
     refuseGrant(host, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });

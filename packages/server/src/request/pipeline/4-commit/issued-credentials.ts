@@ -8,7 +8,7 @@ import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { readCounter } from '@lockstep/contract/counter';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import type { LeaseGrant, MountView, Reply, EncodedDecision } from '@lockstep/contract/engine';
+import type { LeaseGrant, MountView, Reply, EncodedDecision, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { calculateTtl } from '@lockstep/contract/ttl';
@@ -19,6 +19,8 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../api-request.ts';
@@ -30,6 +32,7 @@ import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
+import { listPresentedLinks } from '../../login/presented-links.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts extends LoginFacts {
@@ -51,6 +54,7 @@ interface DecidedRequest {
   readonly request: ApiRequest;
   readonly admitted: AdmittedRequest;
   readonly decision: EncodedDecision;
+  readonly getSubject: () => LoginRoleAndUser;
   /** The preconditions of the decision. */
   readonly expects: readonly TransactionExpectation[];
   /** The apply results of the earlier request with the same idempotency key. */
@@ -93,7 +97,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
           request,
           path: admitted.storedPath,
           call: admitted.call,
-          grant: login,
+          grant: completeGrant(host, options, login),
           completion,
           validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
           isRetry,
@@ -105,6 +109,13 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
     expects: [...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
+}
+
+/** Adds the role and the inherited links to a grant, or removes both if the cluster cannot store them yet. */
+function completeGrant(host: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
+  if (admitted.call.factVersion < provenanceFactVersion) return { ...grant, role: '', provenance: undefined };
+  const { role, user = '' } = getSubject();
+  return { ...grant, role: grant.role ?? role ?? user, provenance: listPresentedLinks(host, admitted, grant) };
 }
 
 function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {
@@ -151,6 +162,7 @@ function buildLease(
     renewedMs: 0,
     isRevoking: false,
     maxExpiresMs: latestMs,
+    links: call.caller?.provenance ?? [],
   };
 }
 

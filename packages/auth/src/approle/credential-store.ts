@@ -1,0 +1,44 @@
+import type { CredentialStore } from '@lockstep/contract/credential-store';
+import type { Decision, MountView } from '@lockstep/contract/engine';
+import { appendOwnLink, createLink, derivePrincipal } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { rolePrefix } from '../roles/role-name.ts';
+import { destroySecretId } from './destroy-secret-ids.ts';
+import type { AppRoleFact, IssuedSecretId } from './facts.generated.ts';
+import { appRoles } from './find-role.ts';
+import { isSecretIdLive } from './find-secret-id.ts';
+import { allSecretIdsPrefix } from './keys.ts';
+import { readSecretId } from './secret-id-record.ts';
+
+export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
+  async *scan(call) {
+    const loginsByUid = new Map<string, { readonly role: string; readonly aliasName: string }>();
+    for await (const key of scanKeys(call.state, rolePrefix)) {
+      const role = appRoles.findByKey(call.state, key);
+      if (role !== undefined) loginsByUid.set(role.uid, { role: role.name, aliasName: role.roleId });
+    }
+    for await (const key of scanKeys(call.state, allSecretIdsPrefix)) {
+      const issued = readSecretId(call.state, key);
+      const login = loginsByUid.get(issued?.uid ?? '');
+      if (issued === undefined || login === undefined || !isSecretIdLive(call, issued)) continue;
+      const { accessor: id, expiresMs } = issued;
+      const links = getSecretIdLinks(call.mount, issued);
+      yield { kind: 'secret-id', key, id, path: `role/${login.role}`, name: login.role, expiresMs, links, login };
+    }
+  },
+  revoke: async ({ state }, keys) => ({
+    facts: keys.flatMap((key) => readSecretId(state, key) ?? []).flatMap((one) => destroySecretId(one).facts ?? []),
+    reply: {},
+  }),
+};
+
+/** Returns the links of a secret ID's issuer, and then its own. */
+export function getSecretIdLinks(mount: MountView, { links, accessor, uid }: IssuedSecretId): readonly Link[] {
+  return appendOwnLink(links, createLink(deriveSecretIdPrincipal(mount, accessor), links.at(-1)?.timeMs ?? 0, [uid]));
+}
+
+/** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
+export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
+  return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
+}

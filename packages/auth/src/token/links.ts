@@ -1,0 +1,80 @@
+import type { LoginGrant, MountView } from '@lockstep/contract/engine';
+import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
+import {
+  appendLinks,
+  appendOwnLink,
+  createLink,
+  derivePrincipal,
+  findLastOfFullSeries,
+  parsePrincipal,
+} from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { lowercaseAliasName } from '../identity/keys.ts';
+import type { IssuedToken } from './facts.generated.ts';
+
+type LinkedToken = Pick<IssuedToken, 'links' | 'namespace' | 'entityId' | 'accessor' | 'id'>;
+
+/** Returns a token's links. The last one is its own. A token that stores none derives from its entity and itself. */
+export function getTokenLinks(token: LinkedToken): readonly Link[] {
+  if (token.links.length > 0) return token.links;
+  const own = createLink(deriveTokenPrincipal(token), 0);
+  if (token.entityId === '') return [own];
+  return [createLink(derivePrincipal(decodeNamespaceId(token.namespace), 'entity', token.entityId), 0), own];
+}
+
+/** An entity from which a credential derives. The entity may have been deleted or merged since. */
+export interface LinkedEntity {
+  readonly entityId: string;
+  readonly namespace: NamespaceId;
+  /** True for whoever issued a secret ID, an orphan token or a certificate. False for a host that minted an SVID. */
+  readonly isHandedOver: boolean;
+}
+
+/** Returns the entities from which a token derives, oldest first. The list includes the token's own entity. */
+export function listLinkedEntities(token: LinkedToken): readonly LinkedEntity[] {
+  return token.links.length === 0 && token.entityId === '' ? [] : toLinkedEntities(getTokenLinks(token));
+}
+
+/** Like {@link listLinkedEntities}, for the links of any credential. */
+export function toLinkedEntities(links: readonly Link[]): readonly LinkedEntity[] {
+  return links.flatMap(({ principal, isHandedOver }) => {
+    const entity = parsePrincipal(principal, 'entity');
+    return entity === undefined ? [] : [{ entityId: entity.id, namespace: entity.namespace, isHandedOver }];
+  });
+}
+
+/** Returns a new token with `inherited` and its own link. `timeMs` is the log time. */
+export function withLinks(token: IssuedToken, inherited: readonly Link[], timeMs: number): IssuedToken {
+  const { loginMount, loginRole, role, policies, depth, entityId } = token;
+  const series = loginMount === '' ? [depth, entityId, role || policies.join()] : [loginMount, loginRole];
+  return { ...token, links: appendOwnLink(inherited, createLink(deriveTokenPrincipal(token), timeMs, series)) };
+}
+
+/** Appends the links of a login's alias and entity. `timeMs` is the log time. */
+export function appendIdentityLinks(
+  links: readonly Link[],
+  { mount, alias, entityId }: Pick<LoginGrant, 'alias'> & { readonly mount: MountView; readonly entityId: string },
+  timeMs: number,
+): readonly Link[] {
+  const principals = [
+    ...(alias === undefined ? [] : [deriveLoginPrincipal(mount, alias.name)]),
+    ...(entityId === '' ? [] : [derivePrincipal(mount.namespace, 'entity', entityId)]),
+  ];
+  const added = principals.map((one) => createLink(one, timeMs, alias?.isEphemeral === true ? [mount.id] : undefined));
+  // An ephemeral identity stands for one credential, whose own link remains.
+  const replaced = added.map((link) => findLastOfFullSeries(links, link));
+  return appendLinks(
+    links.filter((link) => !replaced.includes(link)),
+    added,
+  );
+}
+
+/** Returns the principal of an alias. A SPIFFE ID is the same principal in every mount of its namespace. */
+export function deriveLoginPrincipal(mount: Pick<MountView, 'namespace' | 'accessor'>, name: string): string {
+  const qualified = name.startsWith('spiffe://') ? name : `${mount.accessor}/${lowercaseAliasName(name)}`;
+  return derivePrincipal(mount.namespace, 'login', qualified);
+}
+
+function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
+  return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
+}

@@ -1,0 +1,33 @@
+import type { Call, Decision } from './engine.ts';
+import type { Link } from './provenance.generated.ts';
+
+/** The credentials that an engine stores without a lease. The access inventory lists them, and containment revokes them. */
+export interface CredentialStore<Result = Decision<Uint8Array>> {
+  /** Yields the credentials that are valid now. Use `scanKeys`, which yields to the event loop. */
+  readonly scan: (call: Call) => AsyncIterable<StoredCredential>;
+  /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
+  readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
+  /** Returns the certificate with a serial number in lower-case hex, even if it is expired or revoked. */
+  readonly findCertificate?: (
+    call: Pick<Call, 'state' | 'mount'>,
+    serial: string,
+  ) => (StoredCredential & { readonly der: Uint8Array }) | undefined;
+}
+
+export interface StoredCredential {
+  readonly kind: 'secret-id' | 'certificate' | 'acme-account';
+  /** The storage key. */
+  readonly key: string;
+  /** The accessor, serial number or ID. */
+  readonly id: string;
+  /** The API path that describes the credential or its role, relative to the mount. */
+  readonly path: string;
+  /** The role's name or the common name. */
+  readonly name: string;
+  /** Milliseconds since the Unix epoch, or 0 if the credential never expires. */
+  readonly expiresMs: number;
+  /** The links of whoever requested the credential, and then its own, if a client can log in with it. */
+  readonly links: readonly Link[];
+  /** The role and the alias name with which the credential logs in to this mount. */
+  readonly login?: { readonly role: string; readonly aliasName: string };
+}

@@ -1,0 +1,116 @@
+// Reads the tokens, leases and stored credentials of a namespace in one form. There is no index by link, so each use is a scan.
+import { accessorPrefix } from '@lockstep/auth/token/keys';
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { readTokenLinks, readTokenRecord, readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import type { StoredCredential } from '@lockstep/contract/credential-store';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { MountId } from '@lockstep/contract/ids';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import type { ReadableState } from '@lockstep/contract/state';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { leasePrefix } from '@lockstep/engine-system/leases/keys';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { listChildNamespaces } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import type { EngineRunner, StateReader } from '../../request/host-interfaces.ts';
+import { type CredentialMount, findMountedEngine, listCredentialMounts } from '../../request/resolve-mount.ts';
+import { getRecordScope, getRoutingState, type Scope } from '../../request/scope.ts';
+
+export type Credential = { readonly scope: Scope; readonly links: readonly Link[] } & (
+  | { readonly kind: 'token'; readonly token: Token }
+  | { readonly kind: 'lease'; readonly lease: Lease }
+  | { readonly kind: StoredCredential['kind']; readonly stored: StoredCredential; readonly mount: CredentialMount }
+);
+
+type ScanCall = Pick<Call, 'now' | 'signal'>;
+
+/** Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion. */
+export async function* scanCredentials(host: EngineRunner, call: ScanCall, top: Scope): AsyncGenerator<Credential> {
+  for await (const scope of scanScopes(host, top)) {
+    yield* scanTokens(host, call, scope);
+    yield* scanLeases(host, call, scope);
+    for (const mount of listCredentialMounts(host, scope.id)) yield* scanMount(host, call, scope, mount);
+  }
+}
+
+/** Yields a namespace and then its descendants. */
+export async function* scanScopes(host: StateReader, scope: Scope): AsyncGenerator<Scope> {
+  yield scope;
+  for (const child of await listChildNamespaces(getScanState(host, clusterMounts.namespace), scope.id))
+    yield* scanScopes(host, getRecordScope(child));
+}
+
+export async function* scanTokens(
+  host: StateReader,
+  call: ScanCall,
+  scope: Scope,
+): AsyncGenerator<Credential & { readonly kind: 'token' }> {
+  const state = getScanState(host, clusterMounts.token);
+  const prefix = accessorPrefix(scope.id);
+  for await (const key of scanKeys(state, prefix)) {
+    requireActive(call);
+    const token = readTokenRecordByAccessor(state, scope.id, key.slice(prefix.length));
+    if (token !== undefined) yield { kind: 'token', scope, token, links: readTokenLinks(state, token) };
+  }
+}
+
+export async function* scanLeases(
+  host: StateReader,
+  call: ScanCall,
+  scope: Scope,
+): AsyncGenerator<Credential & { readonly kind: 'lease' }> {
+  const state = getScanState(host, scope.mounts.lease);
+  for await (const key of scanKeys(state, leasePrefix)) {
+    requireActive(call);
+    const lease = readLease(state, key.slice(leasePrefix.length));
+    if (lease !== undefined) yield { kind: 'lease', scope, lease, links: readLeaseLinks(host, lease) };
+  }
+}
+
+export async function* scanMount(
+  host: EngineRunner,
+  call: ScanCall,
+  scope: Scope,
+  mount: CredentialMount,
+): AsyncGenerator<Credential & { readonly kind: StoredCredential['kind'] }> {
+  const state = getScanState(host, mount.view.id);
+  for await (const stored of mount.store.scan({
+    ...host.createInternalCall(mount.view, call.now, call.signal),
+    state,
+  })) {
+    requireActive(call);
+    yield { kind: stored.kind, scope, stored, mount, links: stored.links };
+  }
+}
+
+/** Returns the principal as which a secret ID logs in. The secret ID belongs to it, but does not derive from it. */
+export function findLoginPrincipal(credential: Credential): string | undefined {
+  if (!('stored' in credential) || credential.stored.login === undefined) return undefined;
+  return deriveLoginPrincipal(credential.mount.view, credential.stored.login.aliasName);
+}
+
+/** Returns a lease's links. A lease from before fact version 7 has those of its token, while that exists. */
+export function readLeaseLinks(host: StateReader, lease: Lease): readonly Link[] {
+  if (lease.links.length > 0) return lease.links;
+  const state = getScanState(host, clusterMounts.token);
+  const token = readTokenRecord(state, lease.tokenId);
+  return token === undefined ? [] : readTokenLinks(state, token);
+}
+
+/** Returns the name of a lease's database user or the serial number of its certificate, or an empty string. */
+export function findLeasedName(host: StateReader, { mount, payload }: Lease): string {
+  const found = findMountedEngine(getRoutingState(host, getSiblingMounts(mount)), mount);
+  return found?.engine.findLeasedName?.(payload, getScanState(host, MountId(mount))) ?? '';
+}
+
+/** Returns a mount's state without tracking its reads. */
+export function getScanState(host: Pick<StateReader, 'state'>, mount: MountId): ReadableState {
+  return ignoreConflicts(host.state(mount), 'a scan reads too many keys, and links never change');
+}
+
+function requireActive({ signal }: ScanCall): void {
+  if (signal.aborted) throw new LockstepError('deadline-exceeded', 'the scan of credentials was canceled');
+}

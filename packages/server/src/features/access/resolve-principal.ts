@@ -1,0 +1,293 @@
+// Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
+import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
+import type { Entity } from '@lockstep/auth/identity/facts.generated';
+import { findAliasByName, findEntityByName, readEntity } from '@lockstep/auth/identity/read-identity';
+import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
+import { deriveAccessor } from '@lockstep/auth/token/generate-token';
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import {
+  getTokenNamespace,
+  readTokenLinks,
+  readTokenRecord,
+  readTokenRecordByAccessor,
+  readTokenRecordByValue,
+  type Token,
+} from '@lockstep/auth/token/lookup';
+import type { Call, MountView } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { Secret } from '@lockstep/contract/secret';
+import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { normalizeSerial } from '@lockstep/x509/serials';
+import type { Authorizer, EngineRunner } from '../../request/host-interfaces.ts';
+import { listCredentialMounts } from '../../request/resolve-mount.ts';
+import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import {
+  findLeasedName,
+  getScanState,
+  readLeaseLinks,
+  scanCredentials,
+  scanLeases,
+  scanMount,
+  scanTokens,
+} from './credentials.ts';
+import { findHolder, listEntityPrincipals } from './holder.ts';
+
+export interface ResolvedPrincipal {
+  readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
+  /** A spelling that selects only this principal, such as `entity:alice`. A batch token has none, and gets a label. */
+  readonly name: string;
+  readonly foundBy: Spelling;
+  /** The entity itself, or the one that holds or requested the credential. */
+  readonly entity: Entity | undefined;
+  readonly token: Token | undefined;
+  /** The links of the credential that was found. */
+  readonly links: readonly Link[];
+  /** The values of `Link.principal` that stand for this principal. The first identifies it. */
+  readonly principals: readonly string[];
+}
+
+const spellings = [
+  'entity',
+  'login',
+  'spiffe-id',
+  'token',
+  'accessor',
+  'lease',
+  'certificate',
+  'secret-id',
+  'database-user',
+] as const;
+/** The prefix that restricts a search to one kind of name, as in `login:userpass/alice`. */
+type Spelling = (typeof spellings)[number];
+type Match = Omit<ResolvedPrincipal, 'foundBy'>;
+
+interface Search {
+  readonly host: Authorizer & EngineRunner;
+  readonly call: Call;
+  readonly scope: Scope;
+  readonly text: string;
+  readonly spelling: Spelling | undefined;
+}
+
+/**
+ * Returns the principal of the call's namespace that `input` names. The caller must authorize the request.
+ *
+ * @throws {LockstepError} `not-found`, or `invalid-input` with a spelling for each of several matches.
+ */
+export async function resolvePrincipal(host: Search['host'], call: Call, input: Secret): Promise<ResolvedPrincipal> {
+  const found = await findPrincipals(host, call, input);
+  if (found.length > 1)
+    throw new LockstepError(
+      'invalid-input',
+      `the name matches several principals; use one of ${found.map(({ name }) => name).join(', ')}`,
+    );
+  if (found[0] !== undefined) return found[0];
+  throw new LockstepError(
+    'not-found',
+    input.revealText().startsWith('spiffe://')
+      ? 'this SPIFFE ID has not logged in to this namespace; if it is correct, write spiffe-id: before it'
+      : 'no entity, login, token, accessor, lease, database user or certificate of this namespace has that name',
+  );
+}
+
+/** Like {@link resolvePrincipal}, but returns every match. */
+export async function findPrincipals(
+  host: Search['host'],
+  call: Call,
+  input: Secret,
+): Promise<readonly ResolvedPrincipal[]> {
+  const given = input.revealText().trim();
+  const spelling = spellings.find((prefix) => given.startsWith(`${prefix}:`));
+  const text = spelling === undefined ? given : given.slice(spelling.length + 1);
+  if (text === '') return [];
+  const search = { host, call, scope: getCallScope(call), text, spelling };
+  const found: ResolvedPrincipal[] = [];
+  for (const foundBy of spelling === undefined ? spellings : [spelling]) {
+    // These names are generated, and finding them takes a scan.
+    if (found.length > 0 && (foundBy === 'secret-id' || foundBy === 'database-user')) break;
+    for (const match of await finders[foundBy](search))
+      if (!found.some(({ principals }) => principals[0] === match.principals[0])) found.push({ ...match, foundBy });
+  }
+  return found.length > 0 ? found : await findDeleted(search);
+}
+
+const finders: Record<Spelling, (search: Search) => readonly Match[] | Promise<readonly Match[]>> = {
+  entity: (search) => {
+    const state = getScanState(search.host, search.scope.mounts.identity);
+    return matchEntity(search, readEntity(state, search.text) ?? findEntityByName(state, search.text));
+  },
+  login: (search) =>
+    listLoginNames(search).flatMap(({ mount, name }) => matchEntity(search, findAliasOwner(search, mount, name))),
+  'spiffe-id': findSpiffeId,
+  token: (search) => {
+    const { host, text } = search;
+    const value = Secret.fromText(text);
+    const tokens = getScanState(host, clusterMounts.token);
+    return matchToken(search, decryptBatchToken(host.tokens, value) ?? readTokenRecordByValue(tokens, value));
+  },
+  accessor: async (search) => {
+    const { host, call, scope, text } = search;
+    if (!isAuditHash(search))
+      return matchToken(search, readTokenRecordByAccessor(getScanState(host, clusterMounts.token), scope.id, text));
+    for await (const { token } of scanTokens(host, call, scope))
+      if (isAccessor(search, token.accessor)) return matchToken(search, token);
+    return [];
+  },
+  lease: (search) => {
+    const lease = readLease(getScanState(search.host, search.scope.mounts.lease), search.text);
+    if (lease !== undefined) return matchLease(search, lease);
+    const tokenId = /^auth\/.*\/([\w-]+)(?:\.\w+)?$/.exec(search.text)?.[1] ?? '';
+    return matchToken(search, readTokenRecord(getScanState(search.host, clusterMounts.token), tokenId));
+  },
+  certificate: findCertificates,
+  'secret-id': findSecretIds,
+  'database-user': async (search) => {
+    const matches: Match[] = [];
+    for await (const { lease } of scanLeases(search.host, search.call, search.scope))
+      if (findLeasedName(search.host, lease) === search.text) matches.push(...matchLease(search, lease));
+    return matches;
+  },
+};
+
+function matchEntity({ host, scope }: Search, entity: Entity | undefined): readonly Match[] {
+  if (entity === undefined) return [];
+  const principals = listEntityPrincipals(host, scope, entity);
+  return [{ kind: 'entity', name: `entity:${entity.name}`, entity, token: undefined, links: [], principals }];
+}
+
+function matchToken(search: Search, token: Token | undefined): readonly Match[] {
+  if (token === undefined || getTokenNamespace(token) !== search.scope.id) return [];
+  const links = readTokenLinks(getScanState(search.host, clusterMounts.token), token);
+  const name = token.accessor === '' ? token.id : `accessor:${token.accessor}`;
+  return [{ ...matchCredential(search, 'token', name, links), token }];
+}
+
+/** Returns the token that obtained a lease, unless it belongs to an ancestor namespace. */
+function matchLease(search: Search, lease: Lease): readonly Match[] {
+  const match = matchCredential(search, 'token', `lease:${lease.id}`, readLeaseLinks(search.host, lease));
+  const [principal = ''] = match.principals;
+  if (parsePrincipal(principal, 'token')?.namespace !== search.scope.id) return [];
+  const [owner] = matchToken(search, readTokenRecord(getScanState(search.host, clusterMounts.token), lease.tokenId));
+  // The lease of a batch token belongs to the token's parent.
+  return [owner?.principals[0] === principal ? owner : match];
+}
+
+function matchCredential({ host, scope }: Search, kind: Match['kind'], name: string, links: readonly Link[]): Match {
+  const principals = links.slice(-1).map(({ principal }) => principal);
+  return { kind, name, entity: findHolder(host, scope, links).entity, token: undefined, links, principals };
+}
+
+/** Minting records nothing, so a SPIFFE ID without a login could be a typing error, and needs its prefix. */
+function findSpiffeId(search: Search): readonly Match[] {
+  const { scope, text, spelling } = search;
+  if (!/^spiffe:\/\/[\w.-]+\/[\w./-]+$/.test(text)) return [];
+  const owners = listAuthMounts(search).flatMap((mount) => findAliasOwner(search, mount, text) ?? []);
+  if (owners.length === 0 && spelling === undefined) return [];
+  const ids = new Set(owners.map(({ id }) => derivePrincipal(scope.id, 'entity', id)));
+  const principals = [derivePrincipal(scope.id, 'login', text), ...ids];
+  return [{ kind: 'spiffe-id', name: `spiffe-id:${text}`, entity: owners[0], token: undefined, links: [], principals }];
+}
+
+function findCertificates(search: Search): readonly Match[] {
+  return listCredentialMounts(search.host, search.scope.id).flatMap(({ view: mount, store }) => {
+    const serial = normalizeSerial(removePrefix(search.text, mount.path));
+    const found = store.findCertificate?.({ state: getScanState(search.host, mount.id), mount }, serial);
+    return found ? [matchCredential(search, 'certificate', `certificate:${mount.path}${found.id}`, found.links)] : [];
+  });
+}
+
+async function findSecretIds(search: Search): Promise<readonly Match[]> {
+  const matches: Match[] = [];
+  for (const { mount, prefix, text } of listSecretIdNames(search))
+    for await (const { stored } of scanMount(search.host, search.call, search.scope, mount)) {
+      if (!isAccessor({ ...search, text }, stored.id)) continue;
+      const entity = findAliasOwner(search, mount.view, stored.login?.aliasName ?? '');
+      matches.push({ ...matchCredential(search, 'secret-id', prefix + stored.id, stored.links), entity });
+    }
+  return matches;
+}
+
+/** Finds a principal that no longer exists, such as a revoked token, in the links of the credentials that derive from it. */
+async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]> {
+  const { host, call, scope, text, spelling } = search;
+  const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy'>>();
+  const add = (foundBy: Spelling, kind: Match['kind'], name: string, principal: string): void => {
+    if ((spelling ?? foundBy) === foundBy) candidates.set(principal, { foundBy, kind, name });
+  };
+  const accessor = deriveAccessor(Secret.fromText(text));
+  add('token', 'token', `accessor:${accessor}`, derivePrincipal(scope.id, 'token', accessor));
+  add('accessor', 'token', `accessor:${text}`, derivePrincipal(scope.id, 'token', text));
+  add('entity', 'entity', `entity:${text}`, derivePrincipal(scope.id, 'entity', text));
+  if (text.startsWith('spiffe://'))
+    add('spiffe-id', 'spiffe-id', `spiffe-id:${text}`, derivePrincipal(scope.id, 'login', text));
+  for (const { mount, name } of listLoginNames(search))
+    add('login', 'login', `login:${removePrefix(mount.path, 'auth/')}${name}`, deriveLoginPrincipal(mount, name));
+  for (const { mount, prefix, text: id } of listSecretIdNames(search))
+    add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));
+  const found: ResolvedPrincipal[] = [];
+  for await (const { links } of scanCredentials(host, call, scope))
+    for (const [at, { principal }] of links.entries()) {
+      const candidate = candidates.get(principal);
+      if (candidate === undefined) continue;
+      candidates.delete(principal);
+      const match = matchCredential(search, candidate.kind, candidate.name, links.slice(0, at + 1));
+      found.push({ ...match, ...candidate, entity: candidate.kind === 'token' ? match.entity : undefined });
+    }
+  return found;
+}
+
+type AuthMount = Pick<MountView, 'namespace' | 'accessor' | 'path'>;
+
+function listAuthMounts({ host, scope }: Search): readonly AuthMount[] {
+  return [tokenMountRecord, ...readMountTable(getRoutingState(host, scope.mounts)).mounts]
+    .filter((mount) => getMountClass(mount) === 'auth')
+    .map(({ accessor, path }) => ({ namespace: scope.id, accessor, path }));
+}
+
+/** Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. An AppRole's alias is its role ID. */
+function listLoginNames(search: Search): readonly { readonly mount: AuthMount; readonly name: string }[] {
+  if (search.text.startsWith('spiffe://')) return [];
+  return listAuthMounts(search).map((mount) => ({ mount, name: removeAuthPath(search.text, mount) }));
+}
+
+function listSecretIdNames({ host, scope, text }: Search) {
+  return listCredentialMounts(host, scope.id)
+    .filter(({ view }) => getMountClass(view) === 'auth')
+    .map((mount) => ({
+      mount,
+      prefix: `secret-id:${removePrefix(mount.view.path, 'auth/')}`,
+      text: removeAuthPath(text, mount.view),
+    }));
+}
+
+function findAliasOwner({ host, scope }: Search, { accessor }: AuthMount, name: string): Entity | undefined {
+  const state = getScanState(host, scope.mounts.identity);
+  const alias = findAliasByName(state, { mountAccessor: accessor, name, isGroupAlias: false });
+  // SPIFFE IDs are case-sensitive.
+  if (alias === undefined || (name.startsWith('spiffe://') && alias.name !== name)) return undefined;
+  return readEntity(state, alias.ownerId);
+}
+
+/** A tenant may not use hashes: it could import accessors of its choice, and so test guesses for any audited value. */
+function isAuditHash({ call, scope, text }: Search): boolean {
+  return text.startsWith('hmac-sha256:') && (scope.id === rootNamespace || call.caller?.isRoot === true);
+}
+
+function isAccessor(search: Search, accessor: string): boolean {
+  return search.text === (isAuditHash(search) ? search.host.audit.fingerprint(accessor) : accessor);
+}
+
+function removeAuthPath(text: string, { path }: AuthMount): string {
+  return removePrefix(text, text.startsWith(path) ? path : removePrefix(path, 'auth/'));
+}
+
+function removePrefix(text: string, prefix: string): string {
+  return text.startsWith(prefix) ? text.slice(prefix.length) : text;
+}
