@@ -47,7 +47,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'database-plugin': ['contract', 'x509'],
 
   // The web console uses only the HTTP API.
-  console: ['contract/access-reports'],
+  console: ['contract/access-reports', 'contract/containment-reports'],
 
   storage: ['contract', 'core', 'seal'],
 
@@ -98,6 +98,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     'client',
     'contract/access-reports',
+    'contract/containment-reports',
     'contract/generate-alphanumeric',
     'contract/cpu-time.fixture',
     'contract/diff-fields',

@@ -1,0 +1,185 @@
+// The JSON of the routes under `sys/containment`. This module has only types, so that the CLI and the console can share it.
+//
+// Every route needs `sudo`, and acts on the principals of the request's namespace. A time is in RFC 3339 format. In a
+// response, `namespace` is relative to the request's, with a trailing slash, and `path` is relative to `namespace`.
+
+/** Names a principal. An unknown name is an error (404), and so is an ambiguous one (400), which lists the choices. */
+export type ContainmentSelector = {
+  /**
+   * A containment's `id`, an entity's name or ID, a login name, a SPIFFE ID, a token, the accessor of a token or secret ID,
+   * or a certificate's serial number. A lease ID or a database user's name selects the token that obtained it.
+   */
+  readonly principal: string;
+};
+
+/** `POST sys/containment/contain`. Repeating it restarts the scan, and can only reduce what is spared. */
+export type ContainRequest = ContainmentSelector & {
+  /** Changes nothing, and returns a {@link ContainmentPreview} instead of a {@link ContainResponse}. */
+  readonly dry_run?: boolean;
+  /**
+   * Spares the secret IDs, orphan tokens and certificates that the principal issued longer ago than this, and all that
+   * derives from them. `0s` spares all of them. By default, nothing is spared.
+   */
+  readonly since?: string;
+  readonly reason?: string;
+  /** Allows a containment that blocks the request's own token. */
+  readonly force?: boolean;
+};
+
+export type ContainedPrincipal = {
+  readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
+  /** For example `entity:alice` or `accessor:…`. It never contains a token. */
+  readonly name: string;
+  /** The entity, or empty. For a token, secret ID or certificate, it is the holder, which is not contained. */
+  readonly entity_id: string;
+  readonly entity_name: string;
+};
+
+export type Containment = ContainedPrincipal & {
+  readonly id: string;
+  /** `ending` lasts until a whole scan finds no stored credential. Only the status says whether anything else remains. */
+  readonly state: 'ending' | 'contained' | 'released';
+  readonly reason: string;
+  readonly contained_time: string;
+  readonly contained_by: string;
+  /** Handovers up to this time are spared. */
+  readonly spared_until: string | null;
+  readonly released_time: string | null;
+  readonly released_by: string;
+  /** The API paths of the blocked objects: the entity by name and by ID, and its users and AppRoles. */
+  readonly paths: readonly string[];
+};
+
+export type ContainResponse = { readonly containment: Containment };
+
+export type CredentialCounts = {
+  readonly tokens: number;
+  readonly leases: number;
+  readonly secret_ids: number;
+  readonly certificates: number;
+  readonly acme_accounts: number;
+};
+
+export type ListedCredential = {
+  readonly kind: 'token' | 'lease' | 'secret-id' | 'certificate' | 'acme-account';
+  /** The accessor, lease ID, serial number or account ID. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly path: string;
+  /** The display name, database user, role or common name. */
+  readonly name: string;
+  readonly expire_time: string | null;
+  /** True if the principal issued this credential, or its origin, as a secret ID, an orphan token or a certificate. */
+  readonly handed_over: boolean;
+};
+
+/** The counts are complete, and `items` has the first few of each kind. */
+export type CredentialList = {
+  readonly total: number;
+  readonly counts: CredentialCounts;
+  readonly items: readonly ListedCredential[];
+};
+
+/** Something that Lockstep cannot end by itself. */
+export type RemainingItem = {
+  /** Identifies the item in a {@link DismissRequest}. */
+  readonly id: string;
+  readonly kind:
+    | ('x509-svid' | 'jwt-svid' | 'certificate' | 'ssh-certificate' | 'identity-token')
+    | ('secret' | 'static-account' | 'key' | 'login')
+    | 'change';
+  readonly namespace: string;
+  /** The API path. One that ends in `*` stands for many. */
+  readonly path: string;
+  /** False if the principal only may have used the path: its policies allowed that, or its uses were merged. */
+  readonly is_certain: boolean;
+  readonly last_used: string | null;
+  /** Set only in `valid_elsewhere`, and only if it is known. The item leaves the list at this time. */
+  readonly valid_until: string | null;
+  /** The next step, as a sentence. */
+  readonly action: string;
+};
+
+export type RemainingList = { readonly total: number; readonly items: readonly RemainingItem[] };
+
+export type ContainmentEvidence = {
+  /** False if the lists may omit something. `problems` then has a sentence for each cause. */
+  readonly is_complete: boolean;
+  readonly problems: readonly string[];
+  /** True if an operator has accepted these problems, by dismissing the item `evidence`. */
+  readonly is_dismissed: boolean;
+};
+
+export type ContainmentLists = {
+  readonly ending: CredentialList;
+  readonly spared: CredentialList;
+  readonly valid_elsewhere: RemainingList;
+  readonly replace: RemainingList;
+  readonly review: RemainingList;
+  readonly evidence: ContainmentEvidence;
+  /** Sentences about the limits of this containment. Always show them. */
+  readonly notes: readonly string[];
+};
+
+export type ContainmentPreview = ContainmentLists & {
+  readonly principal: ContainedPrincipal;
+  /** The part of `ending` that others may be using. If it is not 0, ask before containing. */
+  readonly handed_over_count: number;
+  /** True if the containment needs `force`. */
+  readonly blocks_caller: boolean;
+};
+
+/** `POST sys/containment/status`. `offset` and `limit` (default 100, at most 1,000) apply to each {@link RemainingList}. */
+export type StatusRequest = ContainmentSelector & { readonly offset?: number; readonly limit?: number };
+
+export type ContainmentStatus = ContainmentLists & {
+  readonly containment: Containment;
+  /** True if a whole scan found nothing, the lists are empty, and the evidence is complete or dismissed. */
+  readonly is_resolved: boolean;
+  /** The end of the scan from which `ending` and `spared` come. While it is null, both are empty and mean nothing. */
+  readonly scan_time: string | null;
+  /** The credentials whose revocation the scans have recorded or started so far. */
+  readonly revoked: CredentialCounts;
+  readonly dismissed: {
+    readonly total: number;
+    readonly items: readonly (RemainingItem & {
+      readonly dismissed_time: string;
+      readonly dismissed_by: string;
+      readonly reason: string;
+    })[];
+  };
+};
+
+/** `POST sys/containment/dismiss`. An item with `valid_until` can be dismissed too, for example after a taint. */
+export type DismissRequest = ContainmentSelector & {
+  /** Up to 1,000 IDs or paths (`namespace` + `path`) of items, or `evidence`. An unknown one is an error. */
+  readonly items: readonly string[];
+  readonly reason?: string;
+};
+
+export type DismissResponse = { readonly dismissed: number };
+
+/**
+ * `POST sys/containment/rotate`, with a {@link ContainmentSelector}. Rotates the static accounts in `replace`, with the
+ * permissions of the request's token. Repeat it while `remaining` is not 0 and `rotated` is not empty.
+ */
+export type RotateResponse = {
+  /** Each path is an item's `namespace` + `path`. */
+  readonly rotated: readonly string[];
+  readonly failed: readonly { readonly path: string; readonly error: string }[];
+  /** The number of accounts that this request did not try. */
+  readonly remaining: number;
+};
+
+/**
+ * `POST sys/containment/release`. Allows new logins; earlier credentials stay refused. It fails while the state is `ending`,
+ * and while `replace` has an item of the kind `login`. The response is a {@link ContainResponse}.
+ */
+export type ReleaseRequest = ContainmentSelector;
+
+/** `GET sys/containment?after=ID&limit=N`, ordered by ID. It includes released containments, and can be empty. */
+export type ContainmentList = {
+  readonly containments: readonly Containment[];
+  /** The `after` of the next page, or empty. */
+  readonly next: string;
+};
