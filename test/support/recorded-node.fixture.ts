@@ -39,6 +39,9 @@ import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { waitUntil } from './wait.ts';
 import { TurnScheduler } from '@lockstep/server/request/overload/turn-scheduler';
+import type { FlushMembers } from '@lockstep/server/features/access/uses/evidence';
+import { defineMemberFlush } from '@lockstep/server/features/access/uses/flush-members';
+import { UseWriter } from '@lockstep/server/features/access/uses/use-writer';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordReplayNodeId: NodeId = NodeId(1);
@@ -123,7 +126,15 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     random: randomBytes,
     clusterId: options.clusterId,
     features: (created) => {
-      const features = registerFeatures(created, { consensus, auditRoutes, plugins, members, checkSeals });
+      const flushMembers = createUseFlush(created, consensus);
+      const features = registerFeatures(created, {
+        consensus,
+        auditRoutes,
+        plugins,
+        members,
+        checkSeals,
+        flushMembers,
+      });
       return { ...features, mounts: [...features.mounts, ...(options.mounts?.(created) ?? [])] };
     },
     loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),
@@ -152,12 +163,18 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   };
 }
 
+/** Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes. */
+export function createUseFlush(host: Host, consensus: ConsensusNode): FlushMembers {
+  const writer = new UseWriter({ host, consensus, canReadState: () => true, wasInterrupted: false, onFault: rethrow });
+  return defineMemberFlush({ memberQueries: new MemberQueries(rethrow), consensus }, host, writer);
+}
+
 /**
- * A clock whose wall time changes only through `advance`, so that responses do not depend on machine speed. Monotonic
+ * A clock whose wall time changes only when a test moves it, so that responses do not depend on machine speed. Monotonic
  * time runs normally for Raft.
  */
 export class ManualWallClock implements Clock {
-  readonly #startMs: number;
+  #startMs: number;
   #skippedMs = 0;
 
   constructor(startMs: number) {
@@ -173,6 +190,11 @@ export class ManualWallClock implements Clock {
 
   advance(ms: number): void {
     this.#skippedMs += ms;
+  }
+
+  /** Sets only the wall time back. */
+  setBack(ms: number): void {
+    this.#startMs -= ms;
   }
 }
 

@@ -80,6 +80,15 @@ export interface Reply {
   readonly refreshSeconds?: number;
 }
 
+/** Identifies a version of a secret, even if the secret is deleted and created again. */
+export interface SecretRevision {
+  readonly version: number;
+  /** The version's creation time, in milliseconds since the Unix epoch. */
+  readonly writtenMs: number;
+  /** The `ReadableState.version` of its data, which orders the revisions. */
+  readonly stateVersion: number;
+}
+
 /** The response to a login or token request, in the shape of Vault's `auth` object. */
 export interface AuthReply {
   readonly clientToken: string;
@@ -137,6 +146,8 @@ export interface Decision<Fact> {
   readonly completionFacts?: readonly Fact[];
   /** Facts of a parent mount that are recorded with `facts`, which must not be empty. See `Call.delegation`. */
   readonly parentFacts?: readonly ParentFact[];
+  /** The version of a stored secret that the reply holds. The access inventory records it. */
+  readonly revision?: SecretRevision;
   /** Requests a lease. The server creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
   /**
@@ -186,6 +197,8 @@ export interface LoginGrant {
         readonly isEphemeral?: boolean;
       }
     | undefined;
+  /** The accessor of the presented credential, if it has one and can be used again. The access inventory records it. */
+  readonly credentialAccessor?: string | undefined;
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
   /**

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, SecretRevision } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
@@ -12,6 +12,7 @@ interface FoundVersion {
   readonly version: number;
   readonly data: JsonObject;
   readonly metadata: JsonObject;
+  readonly revision: SecretRevision;
 }
 
 /**
@@ -34,14 +35,16 @@ export function requireSecretVersion(
     throw createDeletedVersionError(
       request.replyName === undefined ? metadata : { [request.replyName]: null, metadata },
     );
-  const stored = call.state.get(secretVersionStorageKey(path, version.version));
+  const key = secretVersionStorageKey(path, version.version);
+  const stored = call.state.get(key);
   assert(stored !== undefined, 'a version that is not destroyed must have data');
-  return { version: version.version, data: decodeSecret(stored), metadata };
+  const revision = { version: version.version, writtenMs: version.createdMs, stateVersion: call.state.version(key) };
+  return { version: version.version, data: decodeSecret(stored), metadata, revision };
 }
 
 export function readSecret(call: Call, request: { readonly path: string; readonly version: number }): Decision<KvFact> {
-  const { data, metadata } = requireSecretVersion(call, { ...request, replyName: 'data' });
-  return { reply: { data: { data, metadata } } };
+  const { data, metadata, revision } = requireSecretVersion(call, { ...request, replyName: 'data' });
+  return { reply: { data: { data, metadata } }, revision };
 }
 
 /** Returns the key structure of a secret without its values. */

@@ -20,8 +20,8 @@ const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
 
 function readSecret(call: Call, { path }: { readonly path: string }): Decision<KvFact> {
-  const { data } = requireSecretVersion(call, { path, version: 0, replyName: 'data' });
-  return { reply: { data, refreshSeconds: getRefreshSeconds(call, data) } };
+  const { data, revision } = requireSecretVersion(call, { path, version: 0, replyName: 'data' });
+  return { reply: { data, refreshSeconds: getRefreshSeconds(call, data) }, revision };
 }
 
 /**

@@ -27,6 +27,8 @@ export interface ClusterMounts {
   readonly event: MountId;
   /** The tree of namespaces. */
   readonly namespace: MountId;
+  /** Who used which path, in all namespaces. */
+  readonly uses: MountId;
 }
 
 export const clusterMounts: ClusterMounts = {
@@ -36,6 +38,7 @@ export const clusterMounts: ClusterMounts = {
   forwarding: MountId('forwarding'),
   event: MountId('event'),
   namespace: MountId('namespace'),
+  uses: MountId('uses'),
 };
 
 /** All built-in mounts of the root namespace. Request handlers use `scope.mounts` or `clusterMounts` instead. */

@@ -119,6 +119,7 @@ describe('the set of recordings', () => {
     'audit',
     'event',
     'namespace',
+    'uses',
   ];
   // KV version 1 shares the mount type and facts of `kv`.
   const registeredKinds = Object.values(engines).flatMap(({ class: engineClass, kind }) =>

@@ -34,6 +34,7 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -96,6 +97,7 @@ export class BackwardCompatibilityScenario {
     });
     await runTimerScenario(record);
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
+    await this.#recordFacts({ facts: usesScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),

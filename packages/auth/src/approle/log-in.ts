@@ -62,7 +62,11 @@ export function logIn(
         ? []
         : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
     reply: {},
-    login: { ...grant, provenance: issued === undefined ? [] : getSecretIdLinks(call.mount, issued) },
+    login: {
+      ...grant,
+      credentialAccessor: issued?.numUses === 1 ? undefined : issued?.accessor,
+      provenance: issued === undefined ? [] : getSecretIdLinks(call.mount, issued),
+    },
   };
 }
 

@@ -22,6 +22,8 @@ import { appendIdentityLinks, withLinks } from './links.ts';
 export interface LoginToken {
   /** The write that stores the token. Undefined for a batch token, which is not stored. */
   readonly record: { readonly fact: Buffer; readonly expect: Expectation } | undefined;
+  /** Absent if the login awaits a second factor. */
+  readonly issued?: IssuedToken;
   readonly auth: AuthReply;
   readonly warnings: readonly string[];
 }
@@ -95,6 +97,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
         },
     auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,
+    issued,
   };
 }
 

@@ -12,6 +12,7 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { namespaceEngine } from '@lockstep/engine-system/namespaces/engine';
+import { usesEngine } from './uses/engine.ts';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
@@ -34,6 +35,7 @@ const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId, FactA
   [rootNamespaceMounts.forwarding, forwardingEngine],
   [rootNamespaceMounts.event, webhookEngine],
   [rootNamespaceMounts.namespace, namespaceEngine],
+  [rootNamespaceMounts.uses, usesEngine],
 ]);
 
 const enginesByKind: ReadonlyMap<string, Engine> = new Map(

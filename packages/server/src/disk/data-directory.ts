@@ -13,6 +13,7 @@ import type { DiskArea } from '@lockstep/storage/disk-budget';
 // - `log/`: the Raft log. It must never be recreated once it holds a vote.
 // - `restores/`: snapshot files being restored.
 // - `last-snapshot`: the time of the last snapshot that a client saved from this node. It is optional.
+// - `unsaved-uses`: shows that the node is running, or did not stop cleanly; see unsaved-uses-file.ts.
 // - `set-aside/`: the data of former node ids; see set-aside.ts, and promotion-files.ts for related files.
 // - `NODE`: identifies the node that owns the directory. Once it exists, both state and log must exist.
 // - `identity/NODE`: a copy of `NODE`. It reveals that the node's private key was restored from a backup without the

@@ -6,6 +6,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 import { peerLogPositionFileName } from './high-water-mark-file.ts';
 import { quarantineFileName } from './quarantine-file.ts';
+import { unsavedUsesFileName } from './unsaved-uses-file.ts';
 
 /** The folder in a data directory that holds the data of its former nodes, each in a folder named after its id. */
 export const setAsideFolderName = 'set-aside';
@@ -20,6 +21,7 @@ const nodeFileNames = [
   'promotion-vote',
   peerLogPositionFileName,
   quarantineFileName,
+  unsavedUsesFileName,
 ];
 
 /** Throws `failed-precondition` if {@link setAsideNodeData} would have to move a mount point or a symbolic link. */

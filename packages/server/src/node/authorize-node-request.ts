@@ -61,14 +61,16 @@ async function authorizeToken(
   const { scope = rootScope } = request;
   const caller = authenticateRequest(host, request, scope, now);
   requireAvailableScope(host, scope);
+  const capability = route.operation === 'write' ? 'update' : route.operation;
+  const target = canonicalizeNodeRequestTarget(host, request);
   try {
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     requireAllowedByPolicy(host, request, {
       acl: caller.acl,
       now,
-      anyOf: [route.operation === 'write' ? 'update' : route.operation],
+      anyOf: [capability],
       needsSudo: needsSudo(route),
-      target: canonicalizeNodeRequestTarget(host, request),
+      target,
       canWrap: false,
     });
   } catch (error) {
@@ -76,6 +78,9 @@ async function authorizeToken(
   }
   await host.audit.beginLocal(request);
   await consumeTokenUse(host, caller.token, deadline);
+  // The use precedes the handler, which may stream for days or seal the node.
+  const address = request.remoteAddress;
+  host.uses.record({ token: caller.token, scope, target, capability, nowMs: now, address, usedSudo: needsSudo(route) });
   return now;
 }
 

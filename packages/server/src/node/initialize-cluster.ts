@@ -14,6 +14,7 @@ import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry
 import { buildVersionHistoryFacts } from '../apply/leader-version.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
+import { toUsesFactRecord } from '../apply/uses/engine.ts';
 import { hostFacts } from '../apply/facts.generated.ts';
 
 export interface ClusterInitialization {
@@ -55,6 +56,7 @@ export async function prepareClusterInitialization(options: {
       },
       ...buildVersionHistoryFacts({ get: () => undefined }, newestFactVersion),
       { mount: internalMountId, factVersion: newestFactVersion, fact: hostFacts.encode({ type: 'timeCheckpointed' }) },
+      toUsesFactRecord(newestFactVersion, { type: 'recordingStarted' }),
       ...facts.map((fact) => ({ mount: rootNamespaceMounts.token, factVersion: newestFactVersion, fact })),
     ],
     idempotency: undefined,

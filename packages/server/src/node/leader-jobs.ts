@@ -1,3 +1,4 @@
+import { UseSweeper } from '../features/access/uses/use-sweeper.ts';
 import { ExpiryBackpressure } from '../features/cleanup/backpressure.ts';
 import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
 import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
@@ -25,12 +26,14 @@ export function startLeaderJobs(
     backpressure.updateLimits().catch((error: unknown) => log.error('sweep-failed', toErrorLogFields(error)));
   }, 1_000);
   opened.defer(() => clearInterval(updates));
+  const uses = new UseSweeper(host);
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
       const timers = await maintainClusterTime(host, log, deadline);
       const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
+      await uses.sweep(host.estimateNowMs(0), deadline);
       return timers === 0 ? swept : { keys: swept.keys + timers, isMore: true };
     },
     onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),

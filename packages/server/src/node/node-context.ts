@@ -3,6 +3,8 @@ import type { LogIndex, NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { createNodeQuarantinedError } from '../disk/disk-errors.ts';
+import type { FlushMembers } from '../features/access/uses/evidence.ts';
+import type { UseWriter } from '../features/access/uses/use-writer.ts';
 import type { Subscriptions } from '../features/events/subscriptions.ts';
 import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
@@ -53,6 +55,8 @@ export interface NodeContext {
   readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
   readonly diagnostics: DiagnosticQueries;
   readonly surveyClocks: ClockSurveyor;
+  readonly useWriter: UseWriter;
+  readonly flushMembers: FlushMembers;
   readonly promoter: RegionPromoter;
 }
 

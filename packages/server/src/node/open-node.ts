@@ -46,6 +46,7 @@ import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
 import { startLeaderJobs } from './leader-jobs.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
+import { startUseRecording } from './open-uses.ts';
 import { openTraces } from './open-traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { defineRegionSealCheck } from '../features/seals/region-seals.ts';
@@ -361,7 +362,13 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   opened.defer(() => resourceCache.close());
   const { memberSealer } = dependencies.machine;
   const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
-  const checkSeals = defineRegionSealCheck(dependencies);
+  const features = {
+    consensus,
+    auditRoutes,
+    plugins: config,
+    members,
+    checkSeals: defineRegionSealCheck(dependencies),
+  };
   const host = new Host({
     ...dependencies,
     scheduler: new TurnScheduler(),
@@ -372,7 +379,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     environment: config.environment,
     random: createPooledRandom(),
     clusterId: config.clusterId,
-    features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members, checkSeals }),
+    features: (created) => registerFeatures(created, { ...features, flushMembers: () => node.flushMembers() }),
     loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
     logFault: (error, { requestId }) => logRequestFault(log, requestId, error),
   });
@@ -396,6 +403,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     wallMs,
     stateCorruption: () => state.integrity.corruption,
     isAuditDiskLow: () => auditFiles.monitor.isLow,
+    ...startUseRecording(host, dependencies),
     subscriptions: startEventDelivery(host, dependencies),
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),

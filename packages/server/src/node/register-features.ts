@@ -11,6 +11,7 @@ import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { internalMountId, clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { registeredEngines } from '../apply/mount-engines.ts';
+import type { FlushMembers } from '../features/access/uses/evidence.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { attachSessionCookie, sessionRoutes } from '../features/console/session-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
@@ -45,6 +46,7 @@ export interface FeatureOptions {
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
   readonly checkSeals: RegionSealCheck;
+  readonly flushMembers: FlushMembers;
   readonly members: Pick<
     MemberRouteDependencies,
     'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'memberSealer' | 'raftTimings'

@@ -18,6 +18,7 @@ import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { initializeNode } from './initialize-node.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { vaultApiVersion, version } from '../version.ts';
+import { lastUseFlushTimeoutMs } from '../apply/uses/limits.ts';
 import { unsealTimeoutMs } from '../limits.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
@@ -169,7 +170,8 @@ async function unseal(
 /**
  * Seals only this node. It keeps storing entries and voting, and stays sealed until an operator unseals or restarts it.
  */
-function seal(node: NodeContext): Reply {
+async function seal(node: NodeContext): Promise<Reply> {
+  await node.useWriter.flush(lastUseFlushTimeoutMs);
   node.consensus.transferLeader();
   node.sealController.sealManually();
   node.log.named('seal').info('sealed', { reason: 'requested' });

@@ -1,21 +1,24 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, Engine, EngineRoute } from '@lockstep/contract/engine';
+import type { Call, Caller, Capability, Engine, EngineRoute } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { Scope } from './scope.ts';
-import type { ResolvedMount } from './resolution.ts';
+import type { CanonicalRequestTarget, ResolvedMount } from './resolution.ts';
 import type { ApiRequest } from './api-request.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
   readonly scope: Scope;
-  readonly caller: Caller | undefined;
+  readonly caller: (Caller & { readonly hasUsedSudo: boolean }) | undefined;
   readonly token: Token | undefined;
   readonly mount: ResolvedMount;
   readonly engine: Engine;
   readonly route: EngineRoute;
   /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
   readonly storedPath: string;
+  readonly target: CanonicalRequestTarget;
+  /** The capability that the policies allowed. It has no meaning for a public route. */
+  readonly capability: Capability;
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];

@@ -44,6 +44,8 @@ import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './host-interfaces.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
+import { UseQueue } from './uses/use-queue.ts';
+import { UseRecorder } from './uses/use-recorder.ts';
 import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
@@ -56,6 +58,8 @@ export interface HostOptions {
   /** The scheduler of this thread. */
   readonly scheduler: TurnScheduler;
   readonly loginFailures: Pick<LoginFailureLog, 'record' | 'listRecent'>;
+  /** Receives the uses of this thread. A worker's queue outlives its hosts. By default, the host has its own. */
+  readonly useQueue?: UseQueue;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
   readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers'>;
   readonly sealController: KeyringSource;
@@ -77,6 +81,7 @@ export interface HostOptions {
 export class Host implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
   readonly loginFailures: HostOptions['loginFailures'];
+  readonly uses: UseRecorder;
   readonly acls: AclCache = new AclCache();
   /**
    * In-flight requests that were already counted against their token's use limit. Prevents counting a failed request
@@ -99,6 +104,7 @@ export class Host implements Authorizer, EngineRunner {
   constructor(options: HostOptions) {
     this.scheduler = options.scheduler;
     this.audit = options.audit;
+    this.uses = new UseRecorder(this, options.useQueue ?? new UseQueue());
     this.loginFailures = options.loginFailures;
     this.tokens = createTokenEngineHost(this, options.sealController);
     this.sessionEncryptor = new ClientHeldValueEncryptor(options.sealController, 'session');

@@ -14,10 +14,14 @@ import { isLoginRoute } from '../../request/login/login-failures.ts';
 import { readScope } from '../../request/scope.ts';
 import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../request/session-cookie.ts';
 import type { RequestContext } from '../../request/admitted-request.ts';
+import type { UseObserver } from '../../request/uses/use-recorder.ts';
 
 /** Builds that write an earlier fact version do not accept the cookie. */
 const sessionFactVersion = 6;
 const route = createRouteFactory<TokenFact>();
+
+/** A session needs `update` on this path. */
+const revokeSelf = { path: 'auth/token/revoke-self' };
 
 /** Returns the routes of the console's session. They need no policy, so that a logout cannot be denied. */
 export function sessionRoutes(host: TokenVerifier): Engine {
@@ -68,7 +72,7 @@ function findSessionObstacle(host: TokenVerifier, token: Token): string | undefi
   if (token.policies.includes(rootPolicyName)) return 'a root token cannot have a session cookie';
   if (token.numUses > 0) return 'a limited-use token cannot have a session cookie';
   const acl = resolvePermissions(host, token, readScope(host, getTokenNamespace(token)))?.acl;
-  const mayRevoke = acl?.allows('auth/token/revoke-self', 'update', { parameters: {}, wrapSeconds: undefined });
+  const mayRevoke = acl?.allows(revokeSelf.path, 'update', { parameters: {}, wrapSeconds: undefined });
   // Only the revocation of the token ends a copied cookie at logout.
   return isBatchToken(token) || mayRevoke !== true
     ? 'a token that cannot revoke itself cannot have a session cookie'
@@ -80,19 +84,31 @@ function findSessionObstacle(host: TokenVerifier, token: Token): string | undefi
  * cookie is no part of the reply, so it cannot be wrapped and then unwrapped in another user's browser.
  */
 export function attachSessionCookie(
-  host: TokenVerifier,
+  host: TokenVerifier & UseObserver,
   { request, admitted }: RequestContext,
   reply: Reply,
 ): ReturnType<HostFeatures['attachSessionCookie']> {
   if (request.consoleMode === undefined || reply.wrapped !== undefined) return { reply };
   const { now } = admitted.call;
+  const issueCookie = (token: Token): string => {
+    const scope = readScope(host, getTokenNamespace(token));
+    host.uses.record({
+      token,
+      scope,
+      target: revokeSelf,
+      capability: 'update',
+      nowMs: now,
+      address: request.remoteAddress,
+    });
+    return sealSessionCookie(host, token, now);
+  };
   if (request.path === sessionPath && request.operation === 'write' && admitted.token !== undefined)
-    return { reply, sessionCookie: sealSessionCookie(host, admitted.token, now) };
+    return { reply, sessionCookie: issueCookie(admitted.token) };
   if (request.consoleMode !== 'login' || !isLoginRoute(admitted) || reply.auth === undefined) return { reply };
   const token = findValidToken(host, Secret.fromText(reply.auth.clientToken), now);
   if (token === undefined || findSessionObstacle(host, token) !== undefined) return { reply };
   return {
     reply: { ...reply, auth: { ...reply.auth, clientToken: '' } },
-    sessionCookie: sealSessionCookie(host, token, now),
+    sessionCookie: issueCookie(token),
   };
 }

@@ -13,6 +13,8 @@ import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-a
 import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../request/scope.ts';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import { getEventDataPath } from './published-event.ts';
+import type { UseObserver } from '../../request/uses/use-recorder.ts';
+import type { CanonicalRequestTarget } from '../../request/resolution.ts';
 
 export interface SubscriberPermissions {
   readonly acl: Acl;
@@ -26,13 +28,15 @@ interface Authorization extends SubscriberPermissions {
 
 /** Caches a subscriber's authorization, and re-evaluates it whenever the state that it depends on changes. */
 export class SubscriptionAuthorizer {
-  readonly #host: Authorizer;
+  readonly #host: Authorizer & UseObserver;
   readonly #request: MaybeScopedRequest;
+  readonly #target: CanonicalRequestTarget;
   #cached: Authorization | undefined;
 
-  constructor(host: Authorizer, request: MaybeScopedRequest) {
+  constructor(host: Authorizer & UseObserver, request: MaybeScopedRequest) {
     this.#host = host;
     this.#request = request;
+    this.#target = canonicalizeNodeRequestTarget(host, request);
   }
 
   /**
@@ -63,7 +67,7 @@ export class SubscriptionAuthorizer {
    */
   allowsEvent({ acl, token }: SubscriberPermissions, event: EventRecord, origin: Scope): boolean {
     if (origin.id === this.scope.id) return acl.allowsEvent(getEventDataPath(event), event.type);
-    const { path, fields } = canonicalizeNodeRequestTarget(this.#host, this.#request);
+    const { path, fields } = this.#target;
     const given = { parameters: this.#request.data, fields, wrapSeconds: undefined };
     try {
       requireAvailableScope(this.#host, origin);
@@ -78,6 +82,15 @@ export class SubscriptionAuthorizer {
     }
   }
 
+  /** Records that the subscription is in use in `scope`, and the delivery of `event`, if any. */
+  recordUse({ token }: SubscriberPermissions, scope: Scope, nowMs: number, event?: EventRecord): void {
+    const { uses } = this.#host;
+    const use = { token, scope, nowMs, address: this.#request.remoteAddress };
+    uses.record({ ...use, target: this.#target, capability: 'read' });
+    if (event !== undefined)
+      uses.record({ ...use, target: { path: getEventDataPath(event) }, capability: 'subscribe', detail: event.type });
+  }
+
   #evaluate(now: TimeMs): Authorization {
     const host = this.#host;
     const { restoredIndex } = host;
@@ -88,13 +101,12 @@ export class SubscriptionAuthorizer {
     const caller = authenticateRequest(host, this.#request, scope, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
-    const target = canonicalizeNodeRequestTarget(host, this.#request);
     requireAllowedByPolicy(host, this.#request, {
       acl,
       now,
       anyOf: ['read'],
       needsSudo: false,
-      target,
+      target: this.#target,
       canWrap: false,
     });
     return { acl, token, expects, restoredIndex };

@@ -27,6 +27,7 @@ import {
 import { getEventDataPath, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 import { type MaybeScopedRequest, type Scope, findScope, findTenantId, isWithin } from '../../request/scope.ts';
+import type { UseObserver } from '../../request/uses/use-recorder.ts';
 
 /** Selects the events that a subscriber receives. */
 export interface EventFilter {
@@ -42,7 +43,7 @@ interface SubscriptionFilter extends EventFilter {
 }
 
 export interface SubscriptionDependencies {
-  readonly host: Authorizer & LogWriter;
+  readonly host: Authorizer & LogWriter & UseObserver;
   readonly notifier: EventNotifier;
   readonly source: string;
   /** Throws if this node cannot currently read its state. */
@@ -163,6 +164,7 @@ export class Subscriptions {
     const { host, source } = this.#dependencies;
     const nowMs = logTimeMs - host.time.offsetMs;
     const permissions = authorizer.authorize(nowMs);
+    authorizer.recordUse(permissions, authorizer.scope, nowMs);
     for (const block of iterateEventBlocksAfter(host.state(clusterMounts.event), cursor.position, host)) {
       const { index, events } = block;
       for (let at = index === cursor.position.index ? cursor.position.count : 0; at < events.length; at++) {
@@ -178,6 +180,7 @@ export class Subscriptions {
           // The token may have expired between the last reading of the clock and the event.
           const eventMs = block.timeMs - block.rewoundMs;
           if (eventMs > nowMs) authorizer.authorize(eventMs);
+          authorizer.recordUse(permissions, origin, nowMs, event);
           const context = { source, namespace: origin.path, rollback: host.rollback };
           return { event: toPublishedEvent(event, block, at + 1, context), position };
         }

@@ -8,6 +8,8 @@ import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-a
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
 import { canonicalizeForwardedRequest } from './forwarded-target.ts';
 import { rootScope } from '../../request/scope.ts';
+import type { UseObserver } from '../../request/uses/use-recorder.ts';
+import type { ObservedUse } from '../../request/uses/observed-use.ts';
 
 /** Login paths, relative to their mount. */
 const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
@@ -17,31 +19,28 @@ const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|iss
  * Checks a request against this cluster's policies before it is forwarded to the source Vault. Every write requires
  * `update` rather than `create`, because this cluster cannot tell whether the path exists.
  *
- * @returns The authenticated client, and the Vault token to send, if any.
+ * @returns The authenticated client, the Vault token to send, if any, and the use to record if the request succeeds.
  */
 export function authorizeForwardedRequest(
   host: Authorizer,
   request: ApiRequest,
   { to, now }: { readonly to: ForwardingDestination; readonly now: TimeMs },
-): { readonly principal: Principal; readonly token: Secret | undefined } {
+): { readonly principal: Principal; readonly token: Secret | undefined; readonly use?: ObservedUse | undefined } {
   const principal = authenticateRequest(host, request, rootScope, now);
   if (principal === undefined) throw deniedError();
   if (isAnonymous(request, to, principal)) return { principal, token: undefined };
   const { mount, vault } = to;
-  const { operation, path, data } = request;
+  const { operation, path, data, remoteAddress: address } = request;
+  let use: ObservedUse | undefined;
   if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
     // This is a `sys/internal/ui/mounts/` lookup. Allow it if the client has access to any path in the mount.
     if (operation !== 'read' || !principal.acl.grantsBelow(mount.path)) throw deniedError();
   } else {
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
     const target = canonicalizeForwardedRequest(host, request, mount?.path ?? '');
-    requireAllowedByPolicy(host, request, {
-      acl: principal.acl,
-      now,
-      anyOf,
-      target,
-      needsSudo: needsSudo(request, to),
-    });
+    const usedSudo = needsSudo(request, to);
+    requireAllowedByPolicy(host, request, { acl: principal.acl, now, anyOf, target, needsSudo: usedSudo });
+    use = { token: principal.token, scope: rootScope, target, capability: anyOf[0], nowMs: now, address, usedSudo };
   }
   // Reject a lease id in the body that differs from the one in the path. Vault would use the id in the body, but only
   // the path was authorized.
@@ -53,15 +52,18 @@ export function authorizeForwardedRequest(
       'failed-precondition',
       'forwarding to the source Vault needs a token for locally authenticated clients; set one in sys/forwarding',
     );
-  return { principal, token: to.token };
+  return { principal, token: to.token, use };
 }
 
 /**
  * Throws `denied` unless the caller has sudo on `sys/forwarding`. Bypassing forwarding exposes a partly migrated mount,
  * which only the operator may access.
  */
-export function requireSudoToBypassForwarding(host: Authorizer, request: ApiRequest, now: TimeMs): void {
-  if (authenticateRequest(host, request, rootScope, now)?.acl.allowsSudo('sys/forwarding') === true) return;
+export function requireSudoToBypassForwarding(host: Authorizer & UseObserver, request: ApiRequest, now: TimeMs): void {
+  const principal = authenticateRequest(host, request, rootScope, now);
+  const use = { scope: rootScope, target: { path: 'sys/forwarding' }, nowMs: now, address: request.remoteAddress };
+  if (principal?.acl.allowsSudo(use.target.path) === true)
+    return host.uses.record({ ...use, token: principal.token, capability: 'sudo', usedSudo: true });
   throw new LockstepError('denied', 'permission denied', {
     hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',
   });

@@ -68,10 +68,10 @@ export async function forwardRequest(
   }
   requireForwardable(request);
   if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
-  const { principal, token } =
+  const { principal, token, use } =
     destination.as === 'cluster'
       ? authorizeForwardedRequest(host, request, { to: destination, now })
-      : { ...destination, principal: undefined };
+      : { ...destination, principal: undefined, use: undefined };
   await audited.request({
     caller: oldCaller,
     mount: { engine: { kind: 'old-vault' }, view: { path: destination.mount?.path ?? '' } },
@@ -84,6 +84,9 @@ export async function forwardRequest(
   if (destination.as === 'caller' && token !== undefined && provesTokenValid(request, reply))
     forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
+  if (use !== undefined && (status < 300 || status === 404)) host.uses.record({ ...use, isMissing: status === 404 });
+  // Only the source Vault knows the caller behind one of its tokens.
+  if (destination.as === 'caller' && provesTokenValid(request, reply)) host.uses.recordGap(rootScope, 'forwarded', now);
   // Never pass on a redirect. The client would send its token directly to the source Vault, and the migration would
   // miss the write.
   if (status >= 300 && status < 400)

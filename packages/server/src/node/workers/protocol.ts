@@ -10,6 +10,7 @@ import type { RejectedRequest } from '../../request/api-request.ts';
 import type { LoginFailure } from '../../request/login/login-failures.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
+import type { UnsavedUses } from '../../request/uses/use-queue.ts';
 import type { LogFields } from '../../telemetry/log.ts';
 import type { TracedRequest, TraceSampling } from '../../telemetry/tracing/request-trace.ts';
 import type { ApiListenerSettings } from '../api-listeners.ts';
@@ -53,6 +54,8 @@ export interface WorkerMethods {
   readonly readBody: (id: number) => Promise<Uint8Array | undefined>;
   readonly setPosition: (subscription: { readonly id: number; readonly position: string }) => void;
   readonly ping: (nothing: undefined) => void;
+  /** Removes and returns the uses that the worker has queued. */
+  readonly takeUses: (nothing: undefined) => UnsavedUses;
   /** Drains the listeners and closes the state. */
   readonly close: (nothing: undefined) => Promise<void>;
 }

@@ -17,6 +17,7 @@ import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { resolveRoute } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { resolveRequestScope } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { tooManyRequests } from '../../request/pipeline/5-respond/response-format.ts';
+import { UseQueue } from '../../request/uses/use-queue.ts';
 import { beginTrace } from '../../telemetry/tracing/request-trace.ts';
 import { type ApiListenerHooks, type ApiListeners, startApiListeners } from '../api-listeners.ts';
 import { replicaRefreshIntervalMs } from './limits.ts';
@@ -38,6 +39,7 @@ export class RequestWorker {
   readonly #barrier: { state: KeyringSource['barrier']['state'] } = { state: { state: 'sealed' } };
   readonly #traceSources = { random: createPooledRandom(), nowMs: (): number => this.#main.mainNowMs() };
   readonly #scheduler = new TurnScheduler();
+  readonly #useQueue = new UseQueue();
   /** Queues the requests that run in this worker. The main thread queues the relayed ones. */
   readonly #shedder = new LoadShedder({
     scheduler: this.#scheduler,
@@ -77,6 +79,7 @@ export class RequestWorker {
       applyWrites: (writes) => replica.apply(writes),
       readBody: (id) => this.#relay.readBody(id),
       setPosition: ({ id, position }) => this.#relay.setPosition(id, position),
+      takeUses: () => this.#useQueue.takeAll(),
       ping: () => undefined,
       close: async () => {
         await (await this.#listeners)?.close();
@@ -102,6 +105,7 @@ export class RequestWorker {
         main: this.#main,
         replica: this.#replica,
         scheduler: this.#scheduler,
+        useQueue: this.#useQueue,
         keys: { barrier: this.#barrier },
         clusterId,
         environment,

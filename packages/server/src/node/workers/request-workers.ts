@@ -87,6 +87,9 @@ class RequestWorkers {
   }
 
   async start(): Promise<void> {
+    this.#components.node.useWriter.watchWorkers(async () => {
+      await Promise.all([...this.#threads].map((thread) => thread.collectUses()));
+    });
     this.#timers.add(
       setInterval(() => {
         void this.#update();

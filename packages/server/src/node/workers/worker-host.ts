@@ -14,6 +14,7 @@ import { Host } from '../../request/host.ts';
 import type { HostFeatures } from '../../request/host-features.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
 import { RequestAuditor } from '../../request/audit/request-auditor.ts';
+import type { UseQueue } from '../../request/uses/use-queue.ts';
 import { nodeRoutes } from '../node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
 import { canRunInWorker, createMountChangedError, isWorkerRoute } from './worker-routes.ts';
@@ -29,13 +30,22 @@ export interface WorkerHostOptions {
   readonly main: MainThreadClient;
   readonly replica: StateReplica;
   readonly scheduler: TurnScheduler;
+  readonly useQueue: UseQueue;
   readonly keys: KeyringSource;
   readonly clusterId: string;
   readonly environment: NodeEnvironment;
 }
 
 /** Creates the `Host` of a request worker. It has only what engines with `isWorkerSafe` or `workerSafeLogin` use. */
-export function createWorkerHost({ main, replica, scheduler, keys, clusterId, environment }: WorkerHostOptions): Host {
+export function createWorkerHost({
+  main,
+  replica,
+  scheduler,
+  useQueue,
+  keys,
+  clusterId,
+  environment,
+}: WorkerHostOptions): Host {
   const auditState = replica.mountState(clusterMounts.audit);
   const audit = new RequestAuditor({
     lines: {
@@ -56,6 +66,7 @@ export function createWorkerHost({ main, replica, scheduler, keys, clusterId, en
   return new Host({
     state: replica,
     scheduler,
+    useQueue,
     replicatedLog: main,
     offload: main,
     audit,

@@ -22,6 +22,7 @@ export class WorkerThread {
   #sentStatus = '';
   #droppingKeys: Promise<void> | undefined;
   #isListening = false;
+  #mayHaveUses = false;
   /** Number of checks, and bytes of state changes, since the unanswered ping was sent. */
   #unanswered: { checks: number; bytes: number } | undefined;
   #exitReason: LogFields | undefined;
@@ -53,6 +54,7 @@ export class WorkerThread {
         this.#channel.close();
         relay.close();
         exit.abort();
+        if (this.#mayHaveUses) node.useWriter.noteLostWorker();
         resolve(this.#exitReason ?? { error: `it exited with code ${code}` });
       }),
     );
@@ -64,6 +66,7 @@ export class WorkerThread {
     try {
       await this.#channel.call('listen', settings);
       this.#isListening = true;
+      this.#mayHaveUses = true;
     } catch (cause) {
       const hasExited = this.#channel.isClosed;
       this.#terminate(toErrorLogFields(cause));
@@ -120,10 +123,23 @@ export class WorkerThread {
       this.#terminate({ error: 'it fell too far behind the state' });
   }
 
+  /** Moves the worker's uses to the main thread's queue. If that fails, resolves once the thread has exited. */
+  async collectUses(): Promise<void> {
+    if (!this.#mayHaveUses) return;
+    try {
+      this.#components.node.host.uses.queue.addAll(await this.#channel.call('takeUses', undefined));
+    } catch (error) {
+      this.#terminate(toErrorLogFields(error));
+      await this.exited;
+    }
+  }
+
   /** Lets the worker finish its requests, and resolves when the thread has exited. */
   async close(): Promise<void> {
     const timeoutMs = listenerShutdownGraceMs + workerStepTimeoutMs;
     if (this.isListening) await this.#require('stop', this.#channel.call('close', undefined), timeoutMs);
+    await this.#require('send its uses', this.collectUses());
+    this.#mayHaveUses = false;
     this.#terminate({});
     await this.exited;
   }

@@ -21,6 +21,7 @@ import { type ScopedRequest, rootScope } from '../scope.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';
+import { recordFailedRequestUse } from '../uses/request-use.ts';
 
 /**
  * Handles a request that needs the replicated state. Each step has a numbered folder:
@@ -60,15 +61,11 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
-      const hooks = {
-        trace,
-        noteLogin,
-        getSubject: () => subject,
-        chargeLogin: () => chargeRoleQuota(subject.role ?? ''),
-      };
+      const chargeLogin = (): Promise<void> => chargeRoleQuota(subject.role ?? '');
+      const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
       const outcome = await decideAndCommit(host, { request, admitted, deadline, number: attempt, ...hooks });
       if (outcome.kind === 'retry') continue;
-      const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
+      const result = { ...outcome, reply: withWarnings(outcome.reply, admitted, request) };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
       const sent = host.features.attachSessionCookie({ request, admitted, deadline }, reply);
@@ -82,6 +79,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
     const request = begun?.request ?? { ...received, scope: rootScope };
     const audited = begun?.audited ?? host.audit.begin(request);
     const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
+    if (admitted !== undefined) recordFailedRequestUse(host, admitted, error);
     const refusal = host.toErrorResponse(failure, request);
     const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
     // Fail closed: if the error can't be audited, return only the audit failure.

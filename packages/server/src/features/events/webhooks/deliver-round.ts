@@ -12,11 +12,12 @@ import type { EventBlock } from '../../../apply/facts.generated.ts';
 import { webhookRetryDelayMsMax, webhookRetryDelayMsMin, webhookProgressSaveIntervalMs } from './limits.ts';
 import { postWebhookEvent } from './post-event.ts';
 import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
-import { resolveWebhookAcl } from './webhook-acl.ts';
+import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
+import type { Host } from '../../../request/host.ts';
 
 export interface WebhookDeliveryDependencies {
-  readonly host: LogWriter & TokenVerifier;
+  readonly host: LogWriter & TokenVerifier & Pick<Host, 'uses' | 'estimateNowMs'>;
   /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
   /** Whether this node is the leader, and unsealed. */
@@ -108,6 +109,7 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
         at = from + offset;
     });
     const next = events[at];
+    if (next !== undefined) recordWebhookUse(host, webhook, round.nowMs(), next);
     progress =
       next === undefined
         ? { ...progress, index, count: events.length }

@@ -4,6 +4,10 @@ import { resolvePermissions } from '../../../request/authenticate.ts';
 import type { TokenVerifier } from '../../../request/host-interfaces.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { rootScope } from '../../../request/scope.ts';
+import type { UseObserver } from '../../../request/uses/use-recorder.ts';
+import type { EventRecord } from '../../../apply/facts.generated.ts';
+import { getEventDataPath } from '../published-event.ts';
+import { issuedTokenCodec } from '@lockstep/auth/token/facts.generated';
 
 /**
  * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
@@ -12,7 +16,20 @@ import { rootScope } from '../../../request/scope.ts';
 export function resolveWebhookAcl(host: TokenVerifier, webhook: Webhook): Acl | undefined {
   const acl = resolveOwnerAcl(host, webhook);
   const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };
-  return acl?.allows(`sys/events/subscribe/${webhook.types}`, 'read', given) === true ? acl : undefined;
+  return acl?.allows(getSubscribePath(webhook), 'read', given) === true ? acl : undefined;
+}
+
+/** Records that a webhook depends on its owner's permission to subscribe, or to receive `event`. */
+export function recordWebhookUse({ uses }: UseObserver, webhook: Webhook, nowMs: number, event?: EventRecord): void {
+  const { name, policies, entityId, links } = webhook;
+  const token = { ...issuedTokenCodec.initial, displayName: `webhook-${name}`, policies, entityId, links };
+  const target = { path: event === undefined ? getSubscribePath(webhook) : getEventDataPath(event) };
+  const capability = event === undefined ? 'read' : 'subscribe';
+  uses.record({ token, scope: rootScope, target, capability, detail: event?.type, nowMs, address: '' });
+}
+
+function getSubscribePath({ types }: Webhook): string {
+  return `sys/events/subscribe/${types}`;
 }
 
 function resolveOwnerAcl(host: TokenVerifier, webhook: Webhook): Acl | undefined {

@@ -2,7 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type WebhookDeliveryDependencies, deliverPendingWebhookEvents } from './deliver-round.ts';
 import { webhookPollIntervalMs } from './limits.ts';
-import { readWebhookNames } from '../../../apply/webhooks/records.ts';
+import { readWebhook, readWebhookNames } from '../../../apply/webhooks/records.ts';
+import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 
 /**
  * Delivers webhook events on the leader. Webhooks are served concurrently, with at most one request in flight per
@@ -48,6 +49,12 @@ export class WebhookSender {
   }
 
   async #deliver(name: string): Promise<void> {
+    const { host } = this.#parts;
+    const webhook = readWebhook(host.state(clusterMounts.event), name);
+    const nowMs = host.estimateNowMs(0);
+    // A webhook needs its permissions even while it has no events.
+    if (webhook !== undefined && nowMs > 0 && resolveWebhookAcl(host, webhook) !== undefined)
+      recordWebhookUse(host, webhook, nowMs);
     let hasMore = true;
     while (hasMore) hasMore = await deliverPendingWebhookEvents(this.#parts, name);
   }

@@ -36,7 +36,7 @@ const publicIdTypes = /^(?:alias|entity|group|mfaEnforcement|mfaMethod|mount|nam
 export function examineLostTransaction(host: Host, transaction: Transaction): readonly LostFact[] {
   const isCleanup = isCleanupTransaction(transaction);
   return transaction.facts.flatMap((record): readonly LostFact[] => {
-    if (record.mount === internalMountId) return [];
+    if (record.mount === internalMountId || record.mount === clusterMounts.uses) return [];
     const { namespace, localId } = splitMountId(record.mount);
     const system = host.state(getSiblingMounts(record.mount).system);
     const fact = findEngineForMountId(record.mount, system)?.decodeFact(record.fact);

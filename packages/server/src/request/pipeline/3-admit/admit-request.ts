@@ -18,6 +18,8 @@ import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-er
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
 import { isConsoleLogout } from '../../session-cookie.ts';
 import type { Resolution, ResolvedMount } from '../../resolution.ts';
+import type { UseObserver } from '../../uses/use-recorder.ts';
+import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
@@ -52,7 +54,7 @@ function admit(
   const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
   const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
-  if (resolution.kind !== 'route') return refuseUnroutedRequest(host, request, resolution.kind, { acl, now });
+  if (resolution.kind !== 'route') return refuseUnroutedRequest(host, request, resolution.kind, { principal, now });
   const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
   const { isPublic } = route;
   // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
@@ -61,14 +63,9 @@ function admit(
   const parsed = resolution.parse();
   const caller = principal === undefined ? undefined : new RequestCaller(host, principal, scope, target);
   const call = createRequestCall(host, request, { mount, caller, now, deadline });
+  const anyOf = getRequiredCapabilities(route, call, parsed.kind === 'ok' && !isPublic ? parsed.values : undefined);
   if (!isPublic && acl !== undefined)
-    requireAllowedByPolicy(host, request, {
-      acl,
-      now,
-      anyOf: getRequiredCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
-      needsSudo: route.needsSudo,
-      target,
-    });
+    requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
   dependOnNamespaceNames(host, request, mount);
@@ -88,6 +85,8 @@ function admit(
     restoredIndex,
     mountsUnchanged,
     storedPath: target.storedPath,
+    target,
+    capability: anyOf[0],
   };
 }
 
@@ -112,14 +111,19 @@ function createRequestCall(
 
 /** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */
 function refuseUnroutedRequest(
-  host: Authorizer,
+  host: Authorizer & UseObserver,
   request: ScopedRequest,
   lookup: Resolution['kind'],
-  { acl, now }: { readonly acl: Principal['acl'] | undefined; readonly now: TimeMs },
+  { principal, now }: { readonly principal: Principal | undefined; readonly now: TimeMs },
 ): never {
-  if (acl === undefined) throw unauthenticatedError(request);
-  const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
-  requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
+  if (principal === undefined) throw unauthenticatedError(request);
+  const { acl, token } = principal;
+  const { scope, operation, remoteAddress: address } = request;
+  const target = getUnnormalizedRequestTarget(request);
+  const anyOf = operation === 'write' ? (['create', 'update'] as const) : [operation];
+  requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false, target });
+  if (operation === 'read' || operation === 'list')
+    host.uses.record({ token, scope, target, capability: operation, nowMs: now, address, isMissing: true });
   throw noRouteError(host, request, lookup);
 }
 
@@ -163,7 +167,11 @@ function unauthenticatedError({ token, operation, path, data }: ApiRequest): Loc
 }
 
 /** Returns the capabilities that allow the request. The caller needs any one of them. */
-function getRequiredCapabilities(route: EngineRoute, call: Call, fields: object | undefined): readonly Capability[] {
+function getRequiredCapabilities(
+  route: EngineRoute,
+  call: Call,
+  fields: object | undefined,
+): readonly [Capability, ...Capability[]] {
   if (route.operation !== 'write') return [route.operation];
   if (route.exists === undefined) return ['update'];
   if (fields === undefined) return ['create', 'update'];

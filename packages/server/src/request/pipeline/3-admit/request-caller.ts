@@ -29,6 +29,8 @@ export class RequestCaller implements Caller {
   readonly isFromOtherNamespace: boolean;
   readonly entityId: string;
   readonly hasAccessUnder: Principal['acl']['grantsBelow'];
+  /** True once the handler has asked for `hasSudo`, and the caller had it. */
+  hasUsedSudo = false;
   readonly #host: StateReader;
   readonly #scope: Scope;
   readonly #principal: Principal;
@@ -52,7 +54,9 @@ export class RequestCaller implements Caller {
   }
 
   get hasSudo(): boolean {
-    return listRequiredAclChecks(this.#principal.acl, this.#target).every(({ acl, path }) => acl.allowsSudo(path));
+    const checks = listRequiredAclChecks(this.#principal.acl, this.#target);
+    this.hasUsedSudo = checks.every(({ acl, path }) => acl.allowsSudo(path));
+    return this.hasUsedSudo;
   }
 
   get provenance(): readonly Link[] {

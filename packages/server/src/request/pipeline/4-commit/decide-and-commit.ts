@@ -1,4 +1,4 @@
-import type { Reply, EncodedDecision } from '@lockstep/contract/engine';
+import type { Reply, EncodedDecision, SecretRevision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
@@ -31,9 +31,15 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { RequestTrace } from '../../../telemetry/tracing/request-trace.ts';
 import { requireKeyReplicated } from '../../standby/await-standby.ts';
 import { type TransactionInput, buildTransaction } from './build-transaction.ts';
+import { recordLoginUse } from '../../uses/request-use.ts';
 
 type Outcome =
-  | { readonly kind: 'completed'; readonly reply: Reply; readonly leased?: Lease | undefined }
+  | {
+      readonly kind: 'completed';
+      readonly reply: Reply;
+      readonly leased?: Lease | undefined;
+      readonly revision?: SecretRevision | undefined;
+    }
   | { readonly kind: 'retry' };
 
 interface Attempt {
@@ -80,7 +86,7 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
   // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
   if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
   if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
-  const { refusal } = decision;
+  const { refusal, revision } = decision;
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
@@ -102,12 +108,13 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
   if (outcome.kind === 'retry') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
+  if (grants.login?.issued !== undefined) recordLoginUse(host, admitted, decision, grants.login.issued);
   if (decision.hasKeyFact === true) await requireKeyReplicated(host, call.now);
   const reply =
     decision.effect === undefined
       ? outcome.reply
       : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
-  return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
+  return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease, revision };
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Reply } from '@lockstep/contract/engine';
+import type { Reply, SecretRevision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { Secret } from '@lockstep/contract/secret';
@@ -12,10 +12,12 @@ import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
 import { isLoginRoute } from '../../login/login-failures.ts';
 import { warnUnlessReplicated } from '../../standby/await-standby.ts';
+import { recordRequestUse } from '../../uses/request-use.ts';
+import { isReadOperation } from '@lockstep/contract/operation';
 
 /**
  * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was
- * slow, also checks that the issued credentials are still valid. Revokes the new lease if any step fails.
+ * slow, also checks that the issued credentials are still valid. Records the use. Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
   host: Host,
@@ -24,7 +26,11 @@ export async function finalizeResponse(
     readonly startMs: number;
     readonly subject: LoginRoleAndUser;
   },
-  { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
+  {
+    reply,
+    leased,
+    revision,
+  }: { readonly reply: Reply; readonly leased?: Lease | undefined; readonly revision?: SecretRevision | undefined },
 ): Promise<Reply> {
   try {
     let response = await host.features.wrap(context, reply);
@@ -38,9 +44,12 @@ export async function finalizeResponse(
       if (leaseId !== undefined) await revalidateRequest(host, context, leaseId);
       await revalidateIssuedTokens(host, context, [reply.auth?.clientToken, response.wrapped?.token]);
     }
+    recordRequestUse(host, context.admitted, { revision });
     return response;
   } catch (error) {
     if (leased !== undefined) host.revokeInBackground(leased);
+    // A write has taken effect, although its client gets an error.
+    if (!isReadOperation(context.request.operation)) recordRequestUse(host, context.admitted, {});
     throw error;
   }
 }

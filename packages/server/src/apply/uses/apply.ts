@@ -1,0 +1,126 @@
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
+import type { FactApplyContext } from '@lockstep/contract/engine';
+import { assert } from '@lockstep/contract/errors';
+import { rootNamespace } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { advanceCoverage, mergeGaps, readTenantGaps } from './coverage.ts';
+import {
+  coverageCodec,
+  type CoverageReported,
+  gapListCodec,
+  type StoredCaller,
+  storedCallerCodec,
+  type StoredUse,
+  storedUseCodec,
+  type UsesFact,
+  type UsesRecorded,
+} from './facts.generated.ts';
+import {
+  allTenants,
+  callerIndexPrefix,
+  callerKey,
+  coverageKey,
+  namespaceIndexPrefix,
+  parseCallerId,
+  shareKey,
+  tenantGapsKey,
+  usePrefix,
+} from './keys.ts';
+import { usePools } from './limits.ts';
+import {
+  combineUses,
+  countCallerUnits,
+  countUseUnits,
+  getUsePool,
+  placeUse,
+  readStoredCaller,
+  readStoredUse,
+} from './records.ts';
+
+export function applyUsesFact(state: WritableState, fact: UsesFact, at: FactApplyContext): JsonObject | undefined {
+  switch (fact.type) {
+    case 'recordingStarted':
+      state.put(coverageKey, coverageCodec.encode({ ...coverageCodec.initial, startMs: at.timeMs }));
+      return undefined;
+    case 'usesRecorded':
+      return { refused: recordUses(state, fact) };
+    case 'usesRemoved':
+      for (const key of fact.keys) removeKey(state, key);
+      return undefined;
+    case 'coverageReported':
+      return reportCoverage(state, fact, at.timeMs);
+    default:
+      return fact satisfies never;
+  }
+}
+
+/** Returns the positions, among all uses of the fact, of those for which there was no room. */
+function recordUses(state: WritableState, { callers, limits }: UsesRecorded): readonly number[] {
+  const refused: number[] = [];
+  const all = callers.flatMap(({ caller, tenant, uses }) => uses.map((use) => ({ caller, tenant, use })));
+  for (const [position, { caller, tenant, use }] of all.entries()) {
+    assert(caller !== undefined && limits !== undefined, 'usesRecorded must include the callers and the limits');
+    const placed = placeUse(state, { caller, tenant, use }, limits);
+    if (placed === undefined) refused.push(position);
+    else if (placed.stored === undefined) {
+      state.put(placed.key, storedUseCodec.encode(placed.use));
+      state.put(callerIndexPrefix(caller.id) + placed.key, emptyValue);
+      countUse(state, readStoredCaller(state, caller.id) ?? { caller, tenant, counts: [] }, placed.use, 1);
+    } else {
+      const known = state.rewoundMs(placed.key) === 0 ? placed.stored : { ...placed.stored, lastMs: 0 };
+      state.put(placed.key, storedUseCodec.encode(combineUses(known, placed.use)));
+    }
+  }
+  return refused;
+}
+
+function removeKey(state: WritableState, key: string): void {
+  const use = key.startsWith(usePrefix) ? readStoredUse(state, key) : undefined;
+  state.delete(key);
+  if (use === undefined) return;
+  const callerId = parseCallerId(key);
+  const stored = readStoredCaller(state, callerId);
+  assert(stored !== undefined, 'a use must have a caller');
+  state.delete(callerIndexPrefix(callerId) + key);
+  countUse(state, stored, use, -1);
+}
+
+/** Updates the counts of a caller and its tenant. A caller is stored as long as it has a use. */
+function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, change: 1 | -1): void {
+  const { caller, tenant } = stored;
+  assert(caller !== undefined, "a caller's record must include the caller");
+  const changed = getUsePool(use);
+  const counts = Object.values(usePools).map((pool) => (stored.counts[pool] ?? 0) + (pool === changed ? change : 0));
+  const [isFirst, isLast] = [stored.counts.length === 0, counts.every((count) => count === 0)];
+  const indexKey = namespaceIndexPrefix(caller.namespace) + caller.id;
+  if (isFirst) state.put(indexKey, emptyValue);
+  if (isLast) for (const key of [indexKey, callerKey(caller.id)]) state.delete(key);
+  else state.put(callerKey(caller.id), storedCallerCodec.encode({ ...stored, counts }));
+  const units = countUseUnits(use) + (isFirst || isLast ? countCallerUnits(caller) : 0);
+  for (const key of listTotals(tenant).map(shareKey)) {
+    const total = readCounter(state.get(key)) + change * units;
+    if (total === 0) state.delete(key);
+    else state.put(key, encodeCounter(total));
+  }
+}
+
+function reportCoverage(state: WritableState, report: CoverageReported, nowMs: number): undefined {
+  const coverage = advanceCoverage(state, report, nowMs);
+  const shared = [...coverage.gaps];
+  for (const { tenant, gap } of report.gaps) {
+    assert(gap !== undefined, 'coverageReported must include each gap');
+    if (tenant === '') shared.push(gap);
+    else
+      for (const id of listTotals(tenant)) {
+        const gaps = mergeGaps([...readTenantGaps(state, id, report.rewoundToMs), gap]);
+        state.put(tenantGapsKey(id), gapListCodec.encode({ gaps }));
+      }
+  }
+  state.put(coverageKey, coverageCodec.encode({ ...coverage, gaps: mergeGaps(shared) }));
+}
+
+/** Returns the IDs under which a tenant's units and gaps are stored. */
+function listTotals(tenant: string): readonly string[] {
+  return tenant === rootNamespace ? [tenant] : [tenant, allTenants];
+}

@@ -1,0 +1,41 @@
+// The storage keys of the access inventory. Keys are plaintext on disk, so they hold only hashes of names and paths.
+import { hash } from 'node:crypto';
+import type { StoredUse } from './facts.generated.ts';
+
+export const coverageKey = 'coverage';
+export const usePrefix = 'use/';
+export const tenantGapsPrefix = 'gaps/';
+/** Stands for all namespaces except root in `tenantGapsKey` and `shareKey`. A namespace's ID has no dot. */
+export const allTenants = '.';
+
+export const tenantGapsKey = (tenant: string): string => tenantGapsPrefix + tenant;
+/** Key of the counter of a tenant's stored units. */
+export const shareKey = (tenant: string): string => `share/${tenant}`;
+export const callerKey = (callerId: string): string => `caller/${callerId}`;
+/** Prefix of the index of a namespace's callers. The rest of a key is the caller's ID. */
+export const namespaceIndexPrefix = (namespace: string): string => `by-namespace/${namespace}/`;
+/** Prefix of the index of a caller's uses. The rest of a key is the use's key. */
+export const callerIndexPrefix = (callerId: string): string => `by-caller/${callerId}/`;
+
+export const namespaceUsesPrefix = (namespace: string): string => `${usePrefix}${namespace}/`;
+export const mountUsesPrefix = (namespace: string, mount: string): string =>
+  `${namespaceUsesPrefix(namespace)}${mount}/`;
+
+export function pathUsesPrefix({ namespace, mount, path }: Pick<StoredUse, 'namespace' | 'mount' | 'path'>): string {
+  return `${mountUsesPrefix(namespace, mount)}${hashName(path)}/`;
+}
+
+export function useKey(callerId: string, use: StoredUse): string {
+  const variant = [use.capability, use.spelling, use.detail, use.usedSudo, use.isMissing, use.isMerged];
+  return `${pathUsesPrefix(use)}${hashName(JSON.stringify(variant))}/${callerId}`;
+}
+
+/** Returns the caller's ID from the key of a use. */
+export function parseCallerId(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1);
+}
+
+/** Returns the first 120 bits of a text's SHA-256 hash. */
+export function hashName(text: string): string {
+  return hash('sha256', text, 'base64url').slice(0, 20);
+}

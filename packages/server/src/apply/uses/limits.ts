@@ -1,0 +1,56 @@
+import type { UseLimits } from './facts.generated.ts';
+
+/** The first fact version at which a cluster records uses. */
+export const usesFactVersion = 7;
+
+/** The pools among which a caller's uses are divided, so that one kind cannot displace another. The numbers are stored. */
+export const usePools = { mounted: 0, builtIn: 1, missing: 2, event: 3, login: 4, folder: 5, mount: 6 } as const;
+
+export const useLimits: UseLimits = {
+  // In the order of `usePools`. Hosts that share an AppRole are one caller, with a login for each secret ID.
+  poolSizes: [1_000, 1_000, 200, 200, 20_000, 200, 100_000],
+  // A unit takes about 400 bytes on disk with its keys.
+  shareUnits: 1_000_000,
+};
+
+/** Size of the names for which a use or a caller costs one more unit. Apply depends on it. */
+export const bytesPerUnit = 256;
+/** Fraction of a share above which new uses are merged into their mount. Apply depends on it. */
+export const crowdedShareFraction = 0.9;
+/** Maximum length of a list of gaps. Beyond it, the two closest gaps merge. Apply depends on it. */
+export const gapsMax = 64;
+
+/** The last use is less than this much later than its recorded time. */
+export const useResolutionMs: number = 60 * 60_000;
+/** How long a thread ignores repetitions of a use. The state's copy may be older by the rest of `useResolutionMs`. */
+export const useRepeatWindowMs: number = 10 * 60_000;
+/** Retention of a use. It includes work that runs once a year. */
+export const useRetentionMs: number = 400 * 86_400_000;
+/** Retention in a crowded share, which could otherwise record nothing new for a year. Reports default to 90 days. */
+export const crowdedUseRetentionMs: number = 100 * 86_400_000;
+/** Fraction of a share above which that shorter retention applies. It makes room before uses are merged. */
+export const sweptShareFraction = 0.8;
+
+/** Units of recent uses that a thread remembers: those of 10,000 workloads with ten paths each, in about 30 MB. */
+export const recentUseUnitsMax = 150_000;
+/** Units of the uses that wait in one thread. A tenant may hold as many as are still free. */
+export const queuedUseUnitsMax = 100_000;
+/** Units in one transaction, and keys in one page. Applying them takes about 20 ms. */
+export const useBatchUnitsMax = 200;
+/** Maximum number of tenants with unsaved gaps in one thread. The gaps of further tenants concern all namespaces. */
+export const unsavedGapTenantsMax = 1_000;
+
+/** Interval at which the main thread collects the uses of its workers. */
+export const useCollectIntervalMs = 1_000;
+/** Interval at which a node stores its uses, unless a batch is full earlier. */
+export const useFlushIntervalMs = 10_000;
+/** Time after which a flush starts no further batch, so that a report does not wait for another tenant's backlog. */
+export const useFlushDurationMsMax = 1_500;
+/** How long a report waits for a member: a running flush and its own. */
+export const useFlushTimeoutMs = 5_000;
+/** How long sealing or stopping waits for the last flush. */
+export const lastUseFlushTimeoutMs = 1_500;
+/** Interval at which a node without new uses reports its progress. The gap after a kill starts at most this much earlier. */
+export const useProgressIntervalMs: number = 10 * 60_000;
+/** Interval between the leader's scans for uses to remove. */
+export const useSweepIntervalMs: number = 6 * 3_600_000;

@@ -1,0 +1,90 @@
+import { NamespaceId } from '@lockstep/contract/ids';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
+import { createGap } from '../../../apply/uses/coverage.ts';
+import { toUsesFactRecord } from '../../../apply/uses/engine.ts';
+import type { UseLimits, UsesFact } from '../../../apply/uses/facts.generated.ts';
+import { allTenants, tenantGapsPrefix, usePrefix } from '../../../apply/uses/keys.ts';
+import {
+  crowdedUseRetentionMs,
+  sweptShareFraction,
+  useResolutionMs,
+  useBatchUnitsMax,
+  useLimits,
+  useRetentionMs,
+  useSweepIntervalMs,
+} from '../../../apply/uses/limits.ts';
+import { getShareFraction } from '../../../apply/uses/records.ts';
+import type { LogWriter } from '../../../request/host-interfaces.ts';
+import { findScope, findTenantId, getTenantId } from '../../../request/scope.ts';
+import { describeHistory } from './evidence.ts';
+import { getUsesState, readUse } from './read-uses.ts';
+
+/** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
+export class UseSweeper {
+  readonly #host: LogWriter;
+  readonly #limits: UseLimits;
+  /** The ranges that the current scan has not finished. */
+  #ranges: readonly { readonly prefix: string; readonly from?: string }[] = [];
+  #startedMs = 0;
+
+  constructor(host: LogWriter, limits: UseLimits = useLimits) {
+    this.#host = host;
+    this.#limits = limits;
+  }
+
+  /**
+   * Examines the next page of keys, if a scan is due. The leader calls it in each cleanup round.
+   *
+   * @param estimatedNowMs - The approximate cluster time. It decides only whether a scan starts.
+   */
+  async sweep(estimatedNowMs: number, deadline: number): Promise<void> {
+    if (this.#ranges.length === 0 && Math.abs(estimatedNowMs - this.#startedMs) >= useSweepIntervalMs) {
+      this.#startedMs = estimatedNowMs;
+      this.#ranges = [{ prefix: usePrefix }, { prefix: tenantGapsPrefix }];
+    }
+    const [range, ...rest] = this.#ranges;
+    if (range === undefined) return;
+    const keys = await getUsesState(this.#host).keys({ ...range, limit: useBatchUnitsMax });
+    if (keys.length > 0) await this.#removeObsolete(keys, deadline);
+    this.#ranges = keys.length < useBatchUnitsMax ? rest : [{ ...range, from: `${keys.at(-1)}\0` }, ...rest];
+  }
+
+  async #removeObsolete(page: readonly string[], deadline: number): Promise<void> {
+    const host = this.#host;
+    const nowMs = await host.confirmRead(deadline);
+    const stableMs = nowMs - sumTimeGaps(listTimeGaps(host.state(internalMountId), nowMs));
+    const state = getUsesState(host);
+    const shortened = new Set<string>();
+    const keys = page.filter((key) => state.version(key) > 0 && this.#isObsolete(key, stableMs, shortened));
+    if (keys.length === 0) return;
+    const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
+    const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
+    const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
+    if (gaps.length > 0)
+      facts.push({ type: 'coverageReported', ...describeHistory(host), progress: undefined, members: [], gaps });
+    const expects = keys.map(
+      (key) => ({ kind: 'unchanged', mount: clusterMounts.uses, key, version: state.version(key) }) as const,
+    );
+    const records = facts.map((fact) => toUsesFactRecord(host.factVersion, fact));
+    await host.recordFacts({ facts: records, expects, decidedMs: nowMs }, deadline);
+  }
+
+  /** @param shortened - Receives the tenants that lose a use before the end of its normal retention. */
+  #isObsolete(key: string, stableMs: number, shortened: Set<string>): boolean {
+    const host = this.#host;
+    if (key.startsWith(tenantGapsPrefix)) {
+      const tenant = key.slice(tenantGapsPrefix.length);
+      return tenant !== allTenants && findScope(host, NamespaceId(tenant)) === undefined;
+    }
+    const use = readUse(host, key);
+    if (use === undefined) return true;
+    const ageMs = stableMs - use.lastMs - useResolutionMs;
+    if (ageMs > useRetentionMs) return true;
+    const tenant = findTenantId(host, NamespaceId(use.caller.namespace));
+    const isCrowded = getShareFraction(getUsesState(host), tenant, this.#limits) > sweptShareFraction;
+    if (!isCrowded || ageMs <= crowdedUseRetentionMs) return false;
+    shortened.add(tenant).add(getTenantId(use.scope));
+    return true;
+  }
+}

@@ -1,0 +1,70 @@
+import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
+import type { Capability, SecretRevision } from '@lockstep/contract/engine';
+import { findMountRecordByPath } from '@lockstep/engine-system/mount-table';
+import type { StoredUse } from '../../apply/uses/facts.generated.ts';
+import { mergeUse } from '../../apply/uses/records.ts';
+import type { StateReader } from '../host-interfaces.ts';
+import { getRoutingState, type Scope } from '../scope.ts';
+
+/** An access that a token's policies have allowed, or the login that issued the token. */
+export interface ObservedUse {
+  readonly token: IssuedToken;
+  readonly scope: Scope;
+  /** The path that the ACL checked, and its canonical form if that may differ. Both are relative to `scope`. */
+  readonly target: { readonly path: string; readonly storedPath?: string };
+  readonly capability: Capability | 'login';
+  /** The cluster time. */
+  readonly nowMs: number;
+  readonly address: string;
+  /** The type of an event, or the accessor of a login's credential. */
+  readonly detail?: string | undefined;
+  readonly usedSudo?: boolean;
+  readonly isMissing?: boolean;
+  /** True for a login whose credential has an unknown accessor. */
+  readonly isMerged?: boolean;
+  readonly revision?: SecretRevision | undefined;
+}
+
+/** Each pattern matches a folder below which a path holds a secret, or an ID that is used only once. */
+const unrecordedNames: readonly RegExp[] = [
+  /^(?:.*?\/)??(?=[^/]*\b(?:hv[sbr]\.[\w-]{20}|[sbr]\.[A-Za-z0-9]{24}))/s,
+  /^cubbyhole\/(?!response$)/,
+  /^auth\/token\/(?:lookup|renew|revoke)[^/]*\//,
+  /^sys\/(?:leases\/)?(?:renew|revoke)\/(?:.*\/)?/s,
+  /^sys\/(?:remount\/status|cluster\/invites)\//,
+  /^.*\/(?=(?:[0-9a-f]{2}[:-]){15})/is,
+];
+
+/** Converts a use to its record, which names the mount by its ID and so follows a remount. */
+export function toStoredUse(host: Pick<StateReader, 'state' | 'time'>, observed: ObservedUse): StoredUse {
+  const { scope, target, capability } = observed;
+  const path = copyText(target.storedPath ?? target.path);
+  const mount = findMountRecordByPath(getRoutingState(host, scope.mounts), path);
+  const start = mount?.path.length ?? 0;
+  const use: StoredUse = {
+    namespace: scope.id,
+    mount: mount?.id ?? '',
+    path: path.slice(start),
+    spelling: target.path === path || target.path === `${path}/` ? '' : copyText(target.path.slice(start)),
+    capability,
+    detail: observed.detail ?? '',
+    usedSudo: observed.usedSudo === true,
+    isMissing: observed.isMissing === true,
+    isMerged: observed.isMerged === true,
+    lastMs: Math.floor(observed.nowMs) + host.time.offsetMs,
+    address: copyText(observed.address),
+    revision: observed.revision,
+  };
+  // The name of an existing KV secret is stored in any case.
+  if (use.revision !== undefined || capability === 'login') return use;
+  for (const pattern of unrecordedNames) {
+    const folder = pattern.exec(path)?.[0];
+    if (folder !== undefined) return mergeUse(use, folder.slice(start));
+  }
+  return use;
+}
+
+/** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */
+export function copyText(text: string): string {
+  return Buffer.from(text).toString();
+}

@@ -1,0 +1,328 @@
+import { randomBytes } from 'node:crypto';
+import { issuedTokenCodec } from '@lockstep/auth/token/facts.generated';
+import type { Operation, Reply } from '@lockstep/contract/engine';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { Secret } from '@lockstep/contract/secret';
+import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { useLimits } from '@lockstep/server/apply/uses/limits';
+import { type FlushMembers, readEvidence } from '@lockstep/server/features/access/uses/evidence';
+import {
+  getUsesState,
+  iterateCallers,
+  iterateUsesBelow,
+  iterateUsesOfCaller,
+  iterateUsesOfPath,
+  type Use,
+} from '@lockstep/server/features/access/uses/read-uses';
+import { storeUseBatch } from '@lockstep/server/features/access/uses/store-batch';
+import { UseSweeper } from '@lockstep/server/features/access/uses/use-sweeper';
+import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { findScope, readScope, rootScope, type Scope } from '@lockstep/server/request/scope';
+import type { ObservedUse } from '@lockstep/server/request/uses/observed-use';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import {
+  createUseFlush,
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
+} from '../../support/recorded-node.fixture.ts';
+import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
+
+// The node's clock moves only when a test advances it, and the node writes nothing in the background.
+const folder = createTemporaryFolder('lockstep-uses-');
+const [minuteMs, dayMs] = [60_000, 86_400_000];
+let node: RecordReplayNode;
+let rootToken: string;
+let flush: FlushMembers;
+
+type Data = { readonly [name: string]: unknown };
+
+const getDeadline = (): number => performance.now() + waitTimeoutMs;
+const send = (token: string, operation: Operation, path: string, data: Data = {}): Promise<Reply> =>
+  node.send({ operation, path, data, token });
+const write = (path: string, data: Data = {}): Promise<Reply> => send(rootToken, 'write', path, data);
+const listKeys = (): Promise<readonly string[]> => Array.fromAsync(scanKeys(getUsesState(node.host), ''));
+
+beforeAll(async () => {
+  const [clusterId, staticKey, startMs] = ['uses', randomBytes(32), Date.now()];
+  const seals = [
+    { kind: 'auto', seal: createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) },
+  ] as const;
+  const { signal } = new AbortController();
+  const bootstrap = await prepareClusterInitialization({
+    clusterId,
+    seals,
+    nowMs: startMs,
+    random: randomBytes,
+    signal,
+  });
+  rootToken = bootstrap.rootToken.revealText();
+  const membership = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [] };
+  const image = createEmptyMemoryLogImage({ ...membership, autoLeave: false });
+  node = await openRecordReplayNode({ directory: folder.path, clusterId, staticKey, image, startMs });
+  node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
+  await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
+  flush = createUseFlush(node.host, node.consensus);
+  await write('sys/mounts/secret', { type: 'kv-v2' });
+  await write('sys/auth/approle', { type: 'approle' });
+  const all = 'path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }';
+  await write('sys/policies/acl/all', { policy: `${all}\npath "secret/data/denied" { capabilities = ["deny"] }` });
+});
+
+afterAll(async () => {
+  await node.close();
+  folder.remove();
+});
+
+async function createToken(name: string, data: Data = {}): Promise<string> {
+  return (await write('auth/token/create', { display_name: name, policies: ['all'], ...data })).auth?.clientToken ?? '';
+}
+
+async function createNamespace(name: string): Promise<Scope> {
+  return readScope(node.host, NamespaceId((await write(`sys/namespaces/${name}`)).data?.['id'] as string));
+}
+
+/** Returns the uses of the tokens from `createToken(name)`, which must be one caller. */
+async function listUses(name: string): Promise<readonly Use[]> {
+  await flush();
+  const all = await Array.fromAsync(iterateCallers(node.host, rootNamespace));
+  const [caller, ...others] = all.filter(({ displayName }) => displayName === `token-${name}`);
+  expect(others).toEqual([]);
+  return caller === undefined ? [] : await Array.fromAsync(iterateUsesOfCaller(node.host, caller));
+}
+
+const describeUses = (uses: readonly Use[]): readonly string[] =>
+  uses
+    .map(
+      (use) =>
+        `${use.capability} ${use.aclPath}${use.isMerged ? '*' : ''}${use.usedSudo ? ' sudo' : ''}${use.isMissing ? ' 404' : ''}`,
+    )
+    .sort();
+
+function observe(name: string, path: string, scope = rootScope): ObservedUse {
+  const token = { ...issuedTokenCodec.initial, id: name, displayName: `token-${name}`, namespace: scope.id };
+  return { token, scope, target: { path }, capability: 'read', nowMs: node.host.estimateNowMs(0), address: '' };
+}
+
+async function sweepUses(limits = useLimits): Promise<void> {
+  const sweeper = new UseSweeper(node.host, limits);
+  for (let round = 0; round < 12; round++) await sweeper.sweep(node.clock.wallMs(), getDeadline());
+}
+
+test('records the capability and the spelling that the ACL checked, and no refused request', async () => {
+  const token = await createToken('kinds');
+  for (let at = 0; at < 2; at++) await send(token, 'write', 'secret/data/a', { data: { at } });
+  await send(token, 'list', 'secret/metadata');
+  await send(token, 'write', 'auth/approle/role/Web');
+  await send(token, 'read', 'sys/audit');
+  await send(token, 'write', 'auth/token/create', { policies: ['other'] });
+  for (const path of ['secret/data/none', 'nowhere/a'])
+    await expect(send(token, 'read', path)).rejects.toThrow('not-found');
+  await expect(send(token, 'read', 'secret/data/denied')).rejects.toThrow('denied');
+  await expect(send(token, 'write', 'secret/data/invalid', { data: 1 })).rejects.toThrow('invalid-input');
+  expect(describeUses(await listUses('kinds'))).toEqual([
+    'create auth/approle/role/Web',
+    'create secret/data/a',
+    'list secret/metadata/',
+    'read nowhere/a 404',
+    'read secret/data/none 404',
+    'read sys/audit sudo',
+    'update auth/token/create sudo',
+    'update secret/data/a',
+  ]);
+  expect(await Array.fromAsync(iterateUsesOfPath(node.host, rootScope, 'auth/approle/role/web'))).toHaveLength(1);
+  expect(readEvidence(node.host, rootScope, await flush()).gaps).toEqual([]);
+});
+
+test('stores neither tokens, lease IDs nor cubbyhole names, and no path in a key', async () => {
+  const token = await createToken('hidden');
+  await send(token, 'write', 'cubbyhole/private/name', { a: 'b' });
+  await send(token, 'write', 'sys/leases/revoke/database/creds/web/AAAAAAAAAAAAAAAAAAAAAAAA');
+  for (const path of ['auth/token/lookup/custom', `secret/data/${token}/${token}`])
+    await expect(send(token, 'read', path)).rejects.toThrow('not-found');
+  expect(describeUses(await listUses('hidden'))).toEqual([
+    'create cubbyhole/*',
+    'read auth/token/lookup/* 404',
+    'read secret/data/* 404',
+    'update sys/leases/revoke/database/creds/web/*',
+  ]);
+  expect((await listKeys()).join()).not.toMatch(/database|hidden/);
+});
+
+test('a million reads of one secret cause one write', async () => {
+  const use = observe('million', 'secret/data/a');
+  node.host.uses.record(use);
+  await flush();
+  const { appliedIndex } = node.state;
+  for (let round = 0; round < 10; round++) {
+    const repeated = { ...use, nowMs: use.nowMs + round * 5 * minuteMs, address: `127.0.0.${round}` };
+    for (let at = 0; at < 100_000; at++) node.host.uses.record(repeated, 0);
+    await flush();
+  }
+  expect(await listUses('million')).toHaveLength(1);
+  expect(node.state.appliedIndex).toBe(appliedIndex);
+});
+
+test('keeps the time of a use within an hour of the last request, across service and batch tokens', async () => {
+  const tokens = [await createToken('hourly'), await createToken('hourly', { type: 'batch' })];
+  for (let step = 0; step < 16; step++) {
+    node.clock.advance(9 * minuteMs);
+    await send(tokens[step % 2] ?? '', 'read', 'sys/mounts');
+    expect((await listUses('hourly'))[0]?.lastMs).toBeGreaterThan(node.clock.wallMs() - 60 * minuteMs);
+  }
+});
+
+test('records a new version at once, and ignores reads of older ones', async () => {
+  const token = await createToken('versions');
+  const read = async (version: number): Promise<number | undefined> => {
+    await send(token, 'read', 'secret/data/key', { version });
+    return (await listUses('versions'))[0]?.revision?.version;
+  };
+  for (let at = 0; at < 2; at++) await write('secret/data/key', { data: { at } });
+  expect([await read(1), await read(0)]).toEqual([1, 2]);
+  const { appliedIndex } = node.state;
+  node.host.uses.clear();
+  expect([await read(1), await read(2), await read(1), node.state.appliedIndex]).toEqual([2, 2, 2, appliedIndex]);
+  await send(rootToken, 'delete', 'secret/metadata/key');
+  await write('secret/data/key', { data: { again: true } });
+  expect(await read(0)).toBe(1);
+});
+
+test('records a new value of an unversioned secret, follows a remount, and ends with the mount', async () => {
+  const token = await createToken('moved');
+  await write('sys/mounts/old', { type: 'kv' });
+  for (let at = 0; at < 2; at++) {
+    node.clock.advance(minuteMs);
+    await write('old/key', { at });
+    await send(token, 'read', 'old/key');
+    expect((await listUses('moved'))[0]?.revision?.writtenMs).toBeGreaterThanOrEqual(node.clock.wallMs());
+  }
+  await send(token, 'list', 'old');
+  await write('sys/remount', { from: 'old', to: 'new' });
+  await sweepExpiredRecords(node.host, getDeadline());
+  await write('sys/mounts/old', { type: 'kv' });
+  await write('old/key', { a: 'b' });
+  await send(token, 'list', 'old');
+  const uses = await listUses('moved');
+  expect(describeUses(uses)).toEqual(['list new/', 'list old/', 'read new/key']);
+  for (const path of ['old', 'new']) await send(rootToken, 'delete', `sys/mounts/${path}`);
+  await sweepExpiredRecords(node.host, getDeadline());
+  expect(await listUses('moved')).toEqual([]);
+  await sweepUses();
+  expect((await listKeys()).join()).not.toContain(uses[0]?.caller.id);
+});
+
+test("a login uses its role and its secret ID, as the caller of the token's requests", async () => {
+  await write('auth/approle/role/orders');
+  const { data: role } = await send(rootToken, 'read', 'auth/approle/role/orders/role-id');
+  const { data: secret } = await write('auth/approle/role/orders/secret-id');
+  const { auth } = await write('auth/approle/login', { ...role, secret_id: secret?.['secret_id'] });
+  await send(auth?.clientToken ?? '', 'read', 'auth/token/lookup-self');
+  await flush();
+  const [login] = await Array.fromAsync(iterateUsesOfPath(node.host, rootScope, 'auth/approle/login'));
+  expect(login).toMatchObject({
+    credentialAccessor: secret?.['secret_id_accessor'],
+    caller: { role: 'orders', entityId: auth?.entityId },
+  });
+  expect(describeUses(await Array.fromAsync(iterateUsesOfCaller(node.host, login!.caller)))).toEqual([
+    'login auth/approle/login',
+    'read auth/token/lookup-self',
+  ]);
+});
+
+test("a flood of paths merges into its folder, outside the namespace's storage quota", async () => {
+  const scope = await createNamespace('paths');
+  await write('paths/sys/mounts/kv', { type: 'kv' });
+  const readUsage = async (): Promise<unknown> => (await send(rootToken, 'read', 'sys/quotas/namespace/paths')).data;
+  const usage = await readUsage();
+  for (let at = 0; at < 3_000; at++) node.host.uses.record(observe('paths', `kv/many/${at}`, scope));
+  await waitUntil(async () => readEvidence(node.host, scope, await flush()).gaps.length === 0, 'an empty queue');
+  expect(await Array.fromAsync(iterateUsesBelow(node.host, scope, 'kv/many/'))).toHaveLength(1_001);
+  expect(describeUses(await Array.fromAsync(iterateUsesOfPath(node.host, scope, 'kv/many/2999')))).toEqual([
+    'read kv/many/*',
+  ]);
+  expect(await readUsage()).toEqual(usage);
+});
+
+test('a full share causes a gap only for its tenant, and deleting the namespace removes its records', async () => {
+  const [noisy, quiet] = [await createNamespace('noisy'), await createNamespace('quiet')];
+  await flush();
+  const { uses } = node.host;
+  for (let at = 0; at < 100; at++) uses.record(observe(`noisy-${at}`, 'sys/mounts', noisy));
+  uses.record(observe('quiet', 'sys/mounts', quiet));
+  const { refused } = await storeUseBatch(node.host, uses.queue.take(200), { ...useLimits, shareUnits: 1_100 });
+  for (const item of refused) uses.queue.drop(item, 'share-full');
+  const flushed = await flush();
+  expect([noisy, quiet, rootScope].map((scope) => readEvidence(node.host, scope, flushed).gaps.length)).toEqual([
+    1, 0, 0,
+  ]);
+  expect(readEvidence(node.host, rootScope, flushed, { withDescendants: true }).gaps).toMatchObject([
+    { reason: 'share-full' },
+  ]);
+  expect(await Array.fromAsync(iterateCallers(node.host, noisy.id))).toHaveLength(100 - refused.length);
+  await send(rootToken, 'delete', 'sys/namespaces/noisy');
+  await waitUntil(async () => {
+    node.clock.advance(minuteMs);
+    await sweepExpiredRecords(node.host, getDeadline());
+    return findScope(node.host, noisy.id) === undefined;
+  }, 'the deletion');
+  await sweepUses();
+  expect((await listKeys()).join()).not.toContain(noisy.id);
+});
+
+test('uses expire after 400 days, or after 100 days with a gap if the share is crowded', async () => {
+  for (const days of [402, 399, 99])
+    node.host.uses.record({ ...observe('aged', `sys/${days}`), nowMs: node.clock.wallMs() - days * dayMs });
+  await flush();
+  await sweepUses();
+  expect(describeUses(await listUses('aged'))).toEqual(['read sys/399', 'read sys/99']);
+  expect(await listKeys()).not.toContain('gaps/root');
+  await sweepUses({ ...useLimits, shareUnits: 1 });
+  expect(describeUses(await listUses('aged'))).toEqual(['read sys/99']);
+  expect(await listKeys()).toContain('gaps/root');
+});
+
+test('a wrong clock expires no use, and a rewind leaves none in the future', async () => {
+  node.host.uses.record(observe('early', 'sys/mounts'));
+  const early = await listUses('early');
+  const byMs = 500 * dayMs;
+  node.clock.advance(byMs + dayMs);
+  await sweepUses();
+  node.host.uses.record(observe('late', 'sys/stored'));
+  await flush();
+  node.host.uses.record(observe('late', 'sys/queued'));
+  node.clock.setBack(byMs);
+  await node.host.recordFacts(
+    { facts: [toHostFactRecord(node.host, { type: 'timeRewound', byMs })], expects: [] },
+    getDeadline(),
+  );
+  expect(await listUses('early')).toEqual(early);
+  const agesMs = (await listUses('late')).map(({ lastMs }) => Math.abs(node.clock.wallMs() - lastMs));
+  expect(agesMs.map((ageMs) => ageMs < 5 * minuteMs)).toEqual([true, true]);
+});
+
+test('records nothing before the upgrade is finished, and records a use again after a restore', async () => {
+  const old = await openRestoreTestNode();
+  onTestFinished(old.close);
+  const { host, consensus } = old.node;
+  const flushOld = createUseFlush(host, consensus);
+  const read = async (): Promise<unknown> => {
+    await old.ask({ operation: 'read', path: 'sys/mounts' });
+    const { gaps } = readEvidence(host, rootScope, await flushOld());
+    const uses = await Array.fromAsync(iterateUsesOfPath(host, rootScope, 'sys/mounts'));
+    return [uses.length, ...gaps.map(({ reason }) => reason)];
+  };
+  expect([await read(), host.uses.queue.units]).toEqual([[0, 'before-upgrade'], 0]);
+  await old.ask({ operation: 'write', path: 'sys/cluster/upgrade' });
+  await flushOld();
+  const snapshot = await old.save();
+  expect(await read()).toEqual([1, 'before-upgrade']);
+  await old.restore(snapshot);
+  expect(await read()).toEqual([1, 'before-upgrade', 'rollback']);
+});

@@ -1,0 +1,20 @@
+import type { FactRecord } from '@lockstep/server/apply/transaction';
+import { toUsesFactRecord } from '@lockstep/server/apply/uses/engine';
+import { storedUseCodec, useCallerCodec, type UsesFact } from '@lockstep/server/apply/uses/facts.generated';
+import { useKey } from '@lockstep/server/apply/uses/keys';
+
+const caller = { ...useCallerCodec.initial, id: 'web', namespace: 'team', policies: ['reader'] };
+const use = { ...storedUseCodec.initial, namespace: 'team', mount: 'kv', path: 'a/1', capability: 'read', lastMs: 1 };
+const uses = ['a/1', 'a/2', 'a/3', 'b/1'].map((path) => ({ ...use, path }));
+const limits = { poolSizes: [2, 1, 1, 1, 1, 1, 1], shareUnits: 100 };
+const progress = { node: 1, name: 'a', flushedMs: 2 };
+const gaps = [{ tenant: 'team', gap: { fromMs: 1, toMs: 2, reason: 'overload', node: 'a' } }];
+
+const facts: readonly UsesFact[] = [
+  { type: 'usesRecorded', callers: [{ caller, tenant: 'team', uses }], limits },
+  { type: 'usesRemoved', keys: [useKey(caller.id, use)] },
+  { type: 'coverageReported', progress, members: [progress], gaps, rollbackId: '1/1', rollbackMs: 1, rewoundToMs: 0 },
+];
+
+/** Every fact type of the access inventory, except the one that initializes a cluster. */
+export const usesScenarioFacts: readonly FactRecord[] = facts.map((fact) => toUsesFactRecord(7, fact));
