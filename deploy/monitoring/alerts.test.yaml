@@ -178,6 +178,17 @@ tests:
           - { labels: '{alertname="LockstepBundleRefreshFailing", job="e"}', value: 1 }
           - { labels: '{alertname="LockstepCaNotReplicated", job="f"}', value: 1 }
           - { labels: '{alertname="LockstepRotationAwaitsStandby", job="g"}', value: 1 }
+  - name: an overdue secret raises an alert; one that is due soon does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_secret_rotations{job="a", state="overdue"}', values: 1+0x20 }
+      - { series: 'lockstep_secret_rotations{job="b", state="overdue"}', values: 0+0x20 }
+      - { series: 'lockstep_secret_rotations{job="b", state="due-soon"}', values: 1+0x20 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="LockstepSecretRotationOverdue", job="a"}', value: 1 }
   - name: a missed backup raises an alert; a recent one counts even if its node is gone
     interval: 5m
     # The test's clock starts at 0, so earlier saves have negative times. -90000 is 25 hours earlier.

@@ -198,6 +198,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} cannot fetch the SPIFFE bundle of another trust domain'
           description: 'SVIDs of that domain stop verifying when it rotates its keys. `lockstep doctor` names the mount.'
+      - alert: LockstepSecretRotationOverdue
+        expr: max by (job) (lockstep_secret_rotations{state="overdue"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'KV secrets of {{ $labels.job }} are overdue for rotation'
+          description: '`lockstep doctor` names them. See "Overdue secrets" in docs/operations/monitoring.md.'
       - alert: LockstepClockSkew
         expr: abs(lockstep_raft_clock_offset_seconds) > 10 or abs(lockstep_cluster_time_lead_seconds) > 10
         for: 10m

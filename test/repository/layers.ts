@@ -109,6 +109,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/lockout',
     'contract/mount-type',
     'contract/plugin-file',
+    'contract/policy-name',
     'contract/secret',
     'contract/standby-rules',
     'contract/text-table',

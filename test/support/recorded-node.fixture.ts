@@ -323,6 +323,14 @@ async function openFileAudit(
   const search = (): Promise<never> => Promise.reject(new Error('a recorded node has no audit search'));
   return {
     audit,
-    auditRoutes: createAuditDeviceRoutes({ configured: [], devices, fingerprint, search, newId: randomUUID }),
+    auditRoutes: () =>
+      createAuditDeviceRoutes({
+        resolvePath: (_call, _namespace, path) => path,
+        configured: [],
+        devices,
+        fingerprint,
+        search,
+        newId: randomUUID,
+      }),
   };
 }

@@ -15,6 +15,14 @@ export interface AuditedCaller extends Pick<Caller, 'accessor' | 'displayName' |
   readonly ttlSeconds?: number;
   readonly createdMs?: number;
   readonly login?: LoginRoleAndUser | undefined;
+  readonly workload?: AuditedWorkload | undefined;
+}
+
+/** A client that logged in with an SVID. */
+export interface AuditedWorkload {
+  readonly spiffeId: string;
+  /** Name of the entity that minted the SVID, or its ID if it is deleted. Absent if the minter is unknown. */
+  readonly host?: string;
 }
 
 /** The parts of a caller's `auth` object that differ between requests. `token` and `accessor` are in their logged form. */

@@ -4,7 +4,13 @@ import { type Fields, isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { NamespaceView } from '@lockstep/contract/namespace-view';
-import { type AuditedCaller, formatAccessor, formatCallerAuth, formatIssuedAuth } from './audited-auth.ts';
+import {
+  type AuditedCaller,
+  type AuditedWorkload,
+  formatAccessor,
+  formatCallerAuth,
+  formatIssuedAuth,
+} from './audited-auth.ts';
 import { serializeTopLevelFields, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
@@ -74,6 +80,7 @@ interface AuditedReply {
 export interface AuditedLogin extends LoginRoleAndUser {
   /** The issued token, even if the response wraps it. */
   readonly auth: AuthReply | undefined;
+  readonly workload?: AuditedWorkload | undefined;
 }
 
 export interface AuditedRefusal {
@@ -121,7 +128,7 @@ export class AuditEntryFormatter {
     if (caller === undefined) this.#auth = isAllowed === true ? publicRouteAuth : '';
     else {
       const auth = formatCallerAuth(fingerprints, caller, { token, accessor, isAllowed, identityPolicies });
-      this.#auth = `"auth":${auth},${this.#formatLogin(caller.login)}`;
+      this.#auth = `"auth":${auth},${this.#formatLogin(caller.login, caller.workload)}`;
     }
     this.#mount = formatMount(request);
     this.#request = this.#formatRequestMember(request, { id: caller?.entityId || undefined, token, accessor });
@@ -156,15 +163,21 @@ export class AuditEntryFormatter {
   }
 
   /** As in Vault, the response entry of a login describes the new token instead of the caller. */
-  #formatLoginAuth({ auth, role, user }: AuditedLogin, issued: string | undefined): string {
+  #formatLoginAuth({ auth, role, user, workload }: AuditedLogin, issued: string | undefined): string {
     if (auth === undefined || auth.mfaRequirement !== undefined) return this.#formatLogin({ role, user });
     const json = issued ?? JSON.stringify(formatIssuedAuth(this.#fingerprints, auth, this.#form));
-    return `"auth":${json},${this.#formatLogin({ role: auth.login?.role || role, user: auth.login?.user || user })}`;
+    return `"auth":${json},${this.#formatLogin({ role: auth.login?.role || role, user: auth.login?.user || user }, workload)}`;
   }
 
-  #formatLogin({ role = '', user = '' }: LoginRoleAndUser = {}): string {
-    if (role === '' && user === '') return '';
-    return `"login":${JSON.stringify({ role: this.#sanitize(role), user: this.#sanitize(user) })},`;
+  #formatLogin({ role = '', user = '' }: LoginRoleAndUser = {}, workload?: AuditedWorkload): string {
+    if (role === '' && user === '' && workload === undefined) return '';
+    const login = {
+      role: this.#sanitize(role),
+      user: this.#sanitize(user),
+      spiffe_id: workload && this.#sanitize(workload.spiffeId),
+      host: workload?.host && this.#sanitize(workload.host),
+    };
+    return `"login":${JSON.stringify(login)},`;
   }
 
   #formatRequestMember(

@@ -71,6 +71,13 @@ export async function listNewestAuditedActions(path: string, query: AuditPageQue
   }
 }
 
+/** Returns the time of the oldest line in an audit file and its rotated files (RFC 3339), or an empty string if there is none. */
+export async function readAuditLogStartTime(path: string): Promise<string> {
+  const oldest = (await listFilesNewestFirst(path)).at(-1) ?? path;
+  const { sequence, time } = await readFirstHashChainLink((await resolveAuditFile(oldest)).name);
+  return sequence === 0 ? '' : time;
+}
+
 async function search(files: readonly string[], query: AuditPageQuery): Promise<AuditActionsPage> {
   const { limit, after, sinceMs = -Infinity } = query;
   const actions: AuditedAction[] = [];

@@ -16,7 +16,10 @@ export interface AuditQuery {
   readonly tenantId?: string | undefined;
   /** Path of a namespace, whose descendants match too. `root` matches only the root namespace. */
   readonly namespace?: string | undefined;
-  /** Pattern for the path within the namespace: `+` matches one segment, and a trailing `*` matches any suffix. */
+  /**
+   * Pattern for the path: `+` matches one segment, and a trailing `*` matches any suffix. It may start with the request's
+   * namespace. The short form of a KV path, such as `secret/web`, matches `secret/data/web`, `secret/metadata/web` and so on.
+   */
   readonly path?: string | undefined;
   /** `write` matches both `create` and `update`. */
   readonly operation?: string | undefined;
@@ -28,6 +31,8 @@ export interface AuditQuery {
   readonly displayName?: string | undefined;
   readonly role?: string | undefined;
   readonly user?: string | undefined;
+  readonly spiffeId?: string | undefined;
+  readonly host?: string | undefined;
   readonly outcome?: string | undefined;
   /** An IP address or a CIDR block. */
   readonly remoteAddress?: string | undefined;
@@ -48,6 +53,9 @@ export interface AuditedAction {
   /** The role and user of the caller's token, or of a login. Empty if there is none. */
   readonly role: string;
   readonly user: string;
+  /** See `AuditedWorkload`. */
+  readonly spiffeId?: string;
+  readonly host?: string;
   readonly entity: string;
   readonly accessor: string;
   readonly remoteAddress: string;
@@ -69,6 +77,8 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
     display_name: action.displayName,
     role: action.role,
     user: action.user,
+    ...(action.spiffeId === undefined ? {} : { spiffe_id: action.spiffeId }),
+    ...(action.host === undefined ? {} : { host: action.host }),
     entity_id: action.entity,
     accessor: action.accessor,
     remote_address: action.remoteAddress,
@@ -123,12 +133,12 @@ export async function* queryAuditTrail(
 export function createAuditedActionSelector(query: AuditQuery): (line: ParsedAuditLine) => AuditedAction | undefined {
   const { tenantId, accessor } = query;
   const matches = createFilter(query);
-  return ({ action, namespaceIds }) => {
+  return ({ action, namespaceIds, kvMount }) => {
     if (tenantId !== undefined && !namespaceIds.includes(tenantId)) return undefined;
     if (accessor !== undefined && action.accessor !== accessor) return undefined;
     // Redact before matching. Otherwise a path pattern would reveal an HMAC digit by digit.
     const visible = tenantId === undefined ? action : redact(action);
-    return matches(visible) ? visible : undefined;
+    return matches(visible, kvMount) ? visible : undefined;
   };
 }
 
@@ -141,27 +151,45 @@ function redact(action: AuditedAction): AuditedAction {
   return { ...action, ...Object.fromEntries(fields), accessor: '' };
 }
 
-const exactFilters = ['entity', 'displayName', 'role', 'user', 'outcome', 'requestId'] as const;
+const exactFilters = ['entity', 'displayName', 'role', 'user', 'spiffeId', 'host', 'outcome', 'requestId'] as const;
 
-function createFilter(query: AuditQuery): (action: AuditedAction) => boolean {
+type ActionFilter = (action: AuditedAction, kvMount: string | undefined) => boolean;
+
+function createFilter(query: AuditQuery): ActionFilter {
   const { operation, outcome, remoteAddress, sinceMs = -Infinity, untilMs = Infinity } = query;
   if (outcome !== undefined && !auditOutcomes.some((name) => name === outcome))
     throw fieldError('outcome', `must be one of ${auditOutcomes.join(', ')}`);
   if (remoteAddress !== undefined) requireCidr('remote_address', remoteAddress);
   const exact = exactFilters.filter((name) => query[name] !== undefined);
   const operations = operation === 'write' || query.includesCreate === true ? ['create', 'update'] : [operation];
-  const path = query.path === undefined ? undefined : compilePathPattern(query.path);
   const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
   const namespace = names.map((name) => `${name}/`).join('');
-  return (action) => {
+  const matchesPath = query.path === undefined ? undefined : createPathFilter(query.path, namespace);
+  return (action, kvMount) => {
     if (exact.some((name) => action[name] !== query[name])) return false;
     if (operation !== undefined && !operations.includes(action.operation)) return false;
     if (!(action.namespace ?? 'root/').startsWith(namespace)) return false;
-    // The path of a list ends with a slash, which a pattern may omit.
-    if (path !== undefined && !path.test(action.path) && !path.test(action.path.replace(/\/$/, ''))) return false;
+    if (matchesPath?.(action, kvMount) === false) return false;
     if (remoteAddress !== undefined && !isAddressInCidrs([remoteAddress], action.remoteAddress)) return false;
     const atMs = Date.parse(action.time);
     return atMs >= sinceMs && atMs < untilMs;
+  };
+}
+
+/** The segment that KV version 2 has between the mount and a secret's name. */
+const kvSegmentPattern = /^(?:data|metadata|detailed-metadata|subkeys|delete|undelete|destroy|import)\//;
+
+/** Uses the mount in each line, so it also works on files, in every namespace, and after a mount is moved or disabled. */
+function createPathFilter(text: string, searchedNamespace: string): ActionFilter {
+  const pattern = compilePathPattern(text);
+  // The path of a list ends with a slash, which a pattern may omit.
+  const matches = (path: string): boolean => pattern.test(path) || pattern.test(path.replace(/\/$/, ''));
+  return ({ path, namespace = '' }, kvMount) => {
+    const spellings = [path];
+    if (kvMount !== undefined && path.startsWith(kvMount))
+      spellings.push(kvMount + path.slice(kvMount.length).replace(kvSegmentPattern, ''));
+    const prefixes = namespace === '' ? [''] : ['', namespace, namespace.slice(searchedNamespace.length)];
+    return prefixes.some((prefix) => text.startsWith(prefix) && spellings.some((one) => matches(prefix + one)));
   };
 }
 
@@ -181,6 +209,8 @@ interface ParsedAuditLine {
   readonly action: AuditedAction;
   /** IDs of the request's namespace and its ancestors below root. Earlier builds logged only the first. */
   readonly namespaceIds: readonly unknown[];
+  /** Path of the request's mount within its namespace, if that is a KV mount or a forwarded one. */
+  readonly kvMount?: string | undefined;
 }
 
 /** Parses a request or response line. Returns undefined if the text is not an audit line. */
@@ -204,6 +234,8 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     displayName: asString(auth['display_name']),
     role: asString(login['role']),
     user: asString(login['user']),
+    ...(login['spiffe_id'] === undefined ? {} : { spiffeId: asString(login['spiffe_id']) }),
+    ...(login['host'] === undefined ? {} : { host: asString(login['host']) }),
     entity: asString(auth['entity_id']),
     accessor: asString(auth['accessor']),
     remoteAddress: asString(request['remote_address']),
@@ -211,7 +243,14 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     outcome: isRequest ? 'unknown' : error === '' ? 'succeeded' : 'refused',
     error,
   };
-  return { isRequest, action, namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])] };
+  const mayBeKv = ['kv', 'old-vault'].includes(asString(request['mount_type']));
+  const kvMount = mayBeKv ? asString(request['mount_point']).slice(namespace.length) : undefined;
+  return {
+    isRequest,
+    action,
+    kvMount,
+    namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])],
+  };
 }
 
 function asObject(value: unknown): { readonly [name: string]: unknown } {

@@ -10,6 +10,7 @@ import {
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { getObjectField, parseExactJson } from '@lockstep/contract/json';
+import { unknownPolicyWarningPrefix } from '@lockstep/contract/policy-name';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import {
   remoteErrorExitCode,
@@ -296,15 +297,18 @@ function parseResponse(
   }
   const isEnveloped = body !== undefined && 'request_id' in body;
   const warnings = Array.isArray(body?.['warnings']) ? body['warnings'].map(String) : [];
-  const isAboutStandby = (warning: string): boolean => warning.startsWith(standbyWarningPrefix);
-  for (const warning of warnings.filter(isAboutStandby)) settings.onWarning(warning);
+  const headerWarning = getHeader(result, 'x-lockstep-warning');
+  if (headerWarning !== '') settings.onWarning(headerWarning);
+  const isAlwaysShown = (warning: string): boolean =>
+    [standbyWarningPrefix, unknownPolicyWarningPrefix].some((prefix) => warning.startsWith(prefix));
+  for (const warning of warnings.filter(isAlwaysShown)) settings.onWarning(warning);
   return {
     status: result.status,
     body,
     data: isEnveloped ? getObjectField(body, 'data') : body,
     auth: isEnveloped ? getObjectField(body, 'auth') : undefined,
     wrapInfo: isEnveloped ? getObjectField(body, 'wrap_info') : undefined,
-    warnings: isEnveloped ? warnings.filter((warning) => !isAboutStandby(warning)) : [],
+    warnings: isEnveloped ? warnings.filter((warning) => !isAlwaysShown(warning)) : [],
     raw: isJson || text === '' ? undefined : text,
   };
 }

@@ -901,6 +901,7 @@ describe('help', () => {
     'kv',
     'kv get',
     'kv metadata put',
+    'kv metadata patch',
     'pki',
     'pki issue',
     'token create',

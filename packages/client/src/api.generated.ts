@@ -1639,6 +1639,17 @@ export interface VersionMetadata {
   /** Version number. Unset in GetMetadataResponse.versions, where it is the map key. */
   readonly version: number;
   readonly custom_metadata: { readonly [key: string]: string };
+  /** Set only in GetMetadataResponse.versions, and only if the author is known. */
+  readonly created_by: Author;
+}
+
+/** The writer of a version. */
+export interface Author {
+  /** Display name of the token. */
+  readonly actor: string;
+  readonly entity_id: string;
+  /** "create", "update" or "patch". */
+  readonly operation: string;
 }
 
 export interface KvListRequest {
@@ -1714,6 +1725,11 @@ export interface KvGetMetadataResponse {
   readonly custom_metadata: { readonly [key: string]: string };
   /** Version metadata, keyed by decimal version number. */
   readonly versions: { readonly [key: string]: VersionMetadata };
+  /** The rotation settings of PutMetadataRequest. Empty if unset. */
+  readonly rotation_period: string;
+  readonly rotate_by: string;
+  /** Time at which the secret is or was due for rotation (RFC 3339). Empty if there is none. */
+  readonly next_rotation_time: string;
 }
 
 export interface KvPutMetadataRequest {
@@ -1724,6 +1740,10 @@ export interface KvPutMetadataRequest {
   readonly max_versions?: number | undefined;
   readonly delete_version_after?: string | undefined;
   readonly custom_metadata?: { readonly [key: string]: string } | undefined;
+  /** Age at which each value is due for rotation, such as "90d". "0s" removes the period. */
+  readonly rotation_period?: string | undefined;
+  /** Date on which the current value is due for rotation, such as "2027-03-01". An empty string removes the date. */
+  readonly rotate_by?: string | undefined;
 }
 
 export interface KvPutMetadataResponse {

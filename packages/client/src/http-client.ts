@@ -219,11 +219,12 @@ export function parseResponse<Data>(
     return toFailedAttempt(inferErrorCode(status, headers), [`${address.text} returned status ${status}`], {});
   if (isForeignPage(headers))
     return { kind: 'unknown', message: `${address.text} returned a web page instead of an API response` };
+  const warnings = parsed.warnings ?? [headers['x-lockstep-warning'] ?? []].flat();
   return {
     kind: 'applied',
     data: (isEnveloped ? (parsed.data ?? {}) : parsed) as Data,
     ...(parsed.auth === undefined || parsed.auth === null ? {} : { auth: parsed.auth }),
-    ...(parsed.warnings === undefined || parsed.warnings === null ? {} : { warnings: parsed.warnings }),
+    ...(warnings.length === 0 ? {} : { warnings }),
     ...(parsed.wrap_info === undefined || parsed.wrap_info === null
       ? {}
       : { wrapped: parseWrapInfo(parsed.wrap_info) }),

@@ -3,6 +3,9 @@ import { fieldError } from './errors.ts';
 /** Maximum length of a policy name, chosen to fit a path segment, a certificate subject and a log line. */
 export const policyNameLengthMax = 128;
 
+/** Starts the warning that a role, user, group or entity names a policy that does not exist. */
+export const unknownPolicyWarningPrefix = 'unknown policy:';
+
 /**
  * Validates a policy name and lowercases it, as Vault does. Only ASCII is allowed, because a Unicode look-alike of
  * `root` could pass a check here and be normalized to `root` elsewhere.

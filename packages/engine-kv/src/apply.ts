@@ -1,6 +1,6 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { WritableState } from '@lockstep/contract/state';
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { configKey, metadataKey, settingsKey, secretVersionStorageKey } from './keys.ts';
 import { retainedVersionsDefault } from './limits.ts';
 import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
@@ -11,13 +11,26 @@ import {
   type SecretMetadata,
   secretMetadataCodec,
   secretSettingsCodec,
+  secretVersionCodec,
   type SecretVersion,
+  type SecretWritten,
   type VersionsDeleted as ChangedVersions,
 } from './facts.generated.ts';
 import { formatVersionMetadata } from './replies.ts';
+import { findRotationIndexKey, findValueOrigin, hasRotation } from './rotation.ts';
 
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
+  if (fact.type === 'configWritten') return applyChange(state, fact, at);
+  const before = findRotationIndexKey(state, fact.path);
+  const result = applyChange(state, fact, at);
+  const after = findRotationIndexKey(state, fact.path);
+  if (before !== undefined && before !== after) state.delete(before);
+  if (after !== undefined && before !== after) state.put(after, emptyValue);
+  return result;
+}
+
+function applyChange(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'secretWritten':
       return writeSecret(state, fact, at.timeMs);
@@ -50,12 +63,8 @@ export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyCon
   }
 }
 
-function writeSecret(
-  state: WritableState,
-  written: { readonly path: string; readonly data: Uint8Array },
-  timeMs: number,
-): JsonObject {
-  const { path, data } = written;
+function writeSecret(state: WritableState, written: SecretWritten, timeMs: number): JsonObject {
+  const { path, data, author } = written;
   const config = readKvConfig(state);
   const settings = readSecretSettings(state, path);
   const before = readOrInitMetadata(state, path, timeMs);
@@ -64,6 +73,8 @@ function writeSecret(
     createdMs: timeMs,
     deletionMs: computeDeletionMs(state, path, timeMs),
     isDestroyed: false,
+    author,
+    origin: hasRotation(settings) ? findValueOrigin(state, written, before.versions) : undefined,
   };
   // As in Vault, the larger limit wins: a secret cannot retain fewer versions than its mount specifies.
   const retainCount = Math.max(config.maxVersions, settings.maxVersions) || retainedVersionsDefault;
@@ -88,7 +99,7 @@ function writeOnlyVersion(
   written: { readonly path: string; readonly data: Uint8Array },
   timeMs: number,
 ): undefined {
-  const version: SecretVersion = { version: 1, createdMs: timeMs, deletionMs: 0, isDestroyed: false };
+  const version: SecretVersion = { ...secretVersionCodec.initial, version: 1, createdMs: timeMs };
   state.put(secretVersionStorageKey(written.path, version.version), written.data);
   putMetadata(state, written.path, {
     createdMs: timeMs,
@@ -110,7 +121,7 @@ function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'ver
     updatedMs,
     currentVersion: versions.at(-1)?.version ?? before.currentVersion,
     oldestVersion,
-    versions: [...before.versions, ...versions],
+    versions: [...before.versions, ...versions.map((version) => ({ ...version, origin: undefined }))],
   });
 }
 
@@ -128,14 +139,20 @@ function updateVersions(
 
 function writeSettings(state: WritableState, update: MetadataWritten, timeMs: number): undefined {
   const before = readSecretSettings(state, update.path);
+  const metadata = readOrInitMetadata(state, update.path, timeMs);
+  const { rotateByMs = before.rotateByMs } = update;
   const after = {
     maxVersions: update.maxVersions ?? before.maxVersions,
     isCasRequired: update.isCasRequired ?? before.isCasRequired,
     deleteVersionAfterSeconds: update.deleteVersionAfterSeconds ?? before.deleteVersionAfterSeconds,
     customMetadata: update.hasCustomMetadata ? update.customMetadata : before.customMetadata,
+    rotationPeriodSeconds: update.rotationPeriodSeconds ?? before.rotationPeriodSeconds,
+    rotateByMs,
+    // Tools write unchanged settings again. That must not make a rotated secret due.
+    rotateByVersion: rotateByMs === before.rotateByMs ? before.rotateByVersion : Math.max(1, metadata.currentVersion),
   };
   state.put(settingsKey(update.path), secretSettingsCodec.encode(after));
-  putMetadata(state, update.path, { ...readOrInitMetadata(state, update.path, timeMs), updatedMs: timeMs });
+  putMetadata(state, update.path, { ...metadata, updatedMs: timeMs });
 }
 
 function remove(state: WritableState, path: string): undefined {

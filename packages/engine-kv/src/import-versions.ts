@@ -2,8 +2,8 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { integerField, isObject, objectField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ImportedVersion, KvFact } from './facts.generated.ts';
-import { retainedVersionsMax } from './limits.ts';
+import type { Author, ImportedVersion, KvFact } from './facts.generated.ts';
+import { authorFieldLengthMax, retainedVersionsMax } from './limits.ts';
 import { readMetadata } from './records.ts';
 import { encodeSecret } from './secret-json.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
@@ -14,7 +14,8 @@ export const importFields = {
   path: pathField,
   versions: withExactNumbers(
     objectField({
-      description: 'Map from version number to created_time, deletion_time, destroyed and, unless destroyed, data',
+      description:
+        'Map from version number to created_time, created_by, deletion_time, destroyed and, unless destroyed, data',
       required: true,
     }),
   ),
@@ -43,6 +44,7 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
   const before = readMetadata(call.state, path);
   const versions = Object.entries(request.versions)
     .map(([number, given]) => parseImportedVersion(number, given))
+    .map((version) => (call.factVersion < 7 ? { ...version, author: undefined } : version))
     .sort((a, b) => a.version - b.version);
   const newest = before?.currentVersion ?? 0;
   const [first] = versions;
@@ -80,7 +82,20 @@ function parseImportedVersion(number: string, given: unknown): ImportedVersion {
     deletionMs: deletion === '' ? 0 : parseTimestamp(`${name}.deletion_time`, deletion),
     isDestroyed,
     data: isDestroyed ? new Uint8Array(0) : encodeSecret(data as JsonObject),
+    author: parseAuthor(`${name}.created_by`, given['created_by']),
   };
+}
+
+function parseAuthor(name: string, given: unknown): Author | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (!isObject(given)) throw fieldError(name, 'must be an object');
+  const parse = (member: string): string => {
+    const value = given[member] ?? '';
+    if (typeof value !== 'string') throw fieldError(`${name}.${member}`, 'must be a string');
+    // Vault does not limit display names, and a long one must not fail a migration.
+    return value.slice(0, authorFieldLengthMax).toWellFormed();
+  };
+  return { actor: parse('actor'), entityId: parse('entity_id'), operation: parse('operation') };
 }
 
 function parseTimestamp(name: string, given: unknown): number {

@@ -3,6 +3,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { SecretMetadata, SecretSettings, SecretVersion } from './facts.generated.ts';
+import { findRotationDueMs } from './rotation.ts';
 
 /** Formats a version's metadata as it appears in Vault's read and write responses. */
 export function formatVersionMetadata(version: SecretVersion, settings: SecretSettings): JsonObject {
@@ -19,7 +20,26 @@ export function formatSecretMetadata(metadata: SecretMetadata, settings: SecretS
     max_versions: settings.maxVersions,
     oldest_version: metadata.oldestVersion,
     updated_time: formatTimestamp(metadata.updatedMs),
-    versions: Object.fromEntries(metadata.versions.map((one) => [String(one.version), formatVersionStatus(one)])),
+    versions: Object.fromEntries(
+      metadata.versions.map((one) => [String(one.version), { ...formatVersionStatus(one), ...formatAuthor(one) }]),
+    ),
+    ...formatRotation(settings, findRotationDueMs(metadata, settings)),
+  };
+}
+
+function formatAuthor({ version, author }: SecretVersion): JsonObject {
+  if (author === undefined) return {};
+  const { actor, entityId } = author;
+  const operation = version === 1 ? 'create' : author.operation;
+  return { created_by: { actor, operation, ...(entityId === '' ? {} : { entity_id: entityId }) } };
+}
+
+/** Vault has none of these fields, so they are omitted unless they are set. */
+function formatRotation({ rotationPeriodSeconds, rotateByMs }: SecretSettings, dueMs: number | undefined): JsonObject {
+  return {
+    ...(rotationPeriodSeconds === 0 ? {} : { rotation_period: formatGoDuration(rotationPeriodSeconds) }),
+    ...(rotateByMs === 0 ? {} : { rotate_by: formatTimestamp(rotateByMs).slice(0, 10) }),
+    ...(dueMs === undefined ? {} : { next_rotation_time: formatTimestamp(dueMs) }),
   };
 }
 

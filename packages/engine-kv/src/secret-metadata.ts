@@ -1,7 +1,8 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact, MetadataPair } from './facts.generated.ts';
+import type { KvFact, MetadataPair, MetadataWritten } from './facts.generated.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
 import { hasSecret, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
@@ -18,6 +19,8 @@ export function readSecretMetadata(call: Call, request: { readonly path: string 
 export interface MetadataRequest extends SettingsRequest {
   readonly path: string;
   readonly custom_metadata: JsonObject | null | undefined;
+  readonly rotation_period: number | undefined;
+  readonly rotate_by: string | undefined;
   readonly metadata_cas: number | undefined;
   readonly metadata_cas_required: boolean | undefined;
 }
@@ -26,11 +29,11 @@ export interface MetadataRequest extends SettingsRequest {
  * Updates a secret's settings, creating the secret if needed. Omitted fields are unchanged, and custom metadata is
  * replaced as a whole.
  */
-export function writeSecretMetadata(_call: Call, request: MetadataRequest): Decision<KvFact> {
+export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given ?? {}));
-  return { facts: [buildMetadataFact(path, request, customMetadata)], reply: {} };
+  return { facts: [buildMetadataFact(call, path, request, customMetadata)], reply: {} };
 }
 
 /** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
@@ -42,6 +45,7 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
   return {
     facts: [
       buildMetadataFact(
+        call,
         path,
         request,
         given === undefined ? undefined : checkCountAndSort(mergeCustomMetadata(call, path, given)),
@@ -59,6 +63,7 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
 }
 
 function buildMetadataFact(
+  call: Call,
   path: string,
   request: MetadataRequest,
   customMetadata: readonly MetadataPair[] | undefined,
@@ -74,7 +79,25 @@ function buildMetadataFact(
     deleteVersionAfterSeconds: request.delete_version_after,
     hasCustomMetadata: customMetadata !== undefined,
     customMetadata: customMetadata ?? [],
+    ...parseRotation(call, request),
   };
+}
+
+function parseRotation(
+  call: Call,
+  { rotation_period: period, rotate_by: date }: MetadataRequest,
+): Pick<MetadataWritten, 'rotationPeriodSeconds' | 'rotateByMs'> {
+  if (period || date) requireFactVersion(call, 7, 'a rotation date or period');
+  if (call.factVersion < 7) return { rotationPeriodSeconds: undefined, rotateByMs: undefined };
+  return { rotationPeriodSeconds: period, rotateByMs: date === undefined ? undefined : parseRotationDate(date) };
+}
+
+function parseRotationDate(date: string): number {
+  if (date === '') return 0;
+  const ms = /^\d{4}-\d\d-\d\d$/.test(date) ? Date.parse(date) : 0;
+  // `Date.parse` turns February 30 into a day in March.
+  if (ms > 0 && new Date(ms).toISOString().startsWith(date)) return ms;
+  throw fieldError('rotate_by', 'must be a date such as 2027-03-01');
 }
 
 function mergeCustomMetadata(call: Call, path: string, given: JsonObject): readonly MetadataPair[] {

@@ -102,7 +102,10 @@ describe('Vault-compatible responses', () => {
         current_version: 2,
         oldest_version: 0,
         updated_time: '2026-01-01T00:00:00.000Z',
-        versions: { 1: version, 2: version },
+        versions: {
+          1: { ...version, created_by: { actor: 'trial', operation: 'create' } },
+          2: { ...version, created_by: { actor: 'trial', operation: 'update' } },
+        },
       },
     });
     await tried.request('patch', 'metadata/web', { cas_required: true, custom_metadata: { a: null, c: 'z' } });
@@ -251,7 +254,12 @@ describe('apply', () => {
   const fact: fc.Arbitrary<KvFact> = fc.oneof(
     {
       weight: 4,
-      arbitrary: fc.record({ type: fc.constant('secretWritten' as const), path, data: fc.constant(Buffer.from('{}')) }),
+      arbitrary: fc.record({
+        type: fc.constant('secretWritten' as const),
+        path,
+        data: fc.constant(Buffer.from('{}')),
+        author: fc.constant(undefined),
+      }),
     },
     fc.record({ type: fc.constant('versionsDeleted' as const), path, versions }),
     fc.record({ type: fc.constant('versionsUndeleted' as const), path, versions }),
@@ -262,6 +270,8 @@ describe('apply', () => {
       maxVersions: fc.option(count, orUndefined),
       isCasRequired: fc.option(fc.boolean(), orUndefined),
       deleteVersionAfterSeconds: fc.option(seconds, orUndefined),
+      rotationPeriodSeconds: fc.option(seconds, orUndefined),
+      rotateByMs: fc.option(seconds, orUndefined),
       hasCustomMetadata: fc.boolean(),
       customMetadata: fc.constant([{ key: 'k', value: 'v' }]),
     }),

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact } from './facts.generated.ts';
+import type { Author, KvFact } from './facts.generated.ts';
 import { requireSecretVersion } from './read-secret.ts';
 import { readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { encodeSecret, mergePatch } from './secret-json.ts';
@@ -22,7 +22,7 @@ export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const path = requireSecretPath(request.path);
   const data = encodeSecret(requireData(request));
   requireCas(call, path, parseCas(request.options));
-  return buildWriteDecision(path, data);
+  return buildWriteDecision(path, data, describeAuthor(call, 'update'));
 }
 
 /** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
@@ -34,12 +34,19 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(request.data === null ? {} : mergePatch(before.data, patch));
   requireCas(call, path, parseCas(request.options));
-  return buildWriteDecision(path, data);
+  return buildWriteDecision(path, data, describeAuthor(call, 'patch'));
 }
 
-function buildWriteDecision(path: string, data: Uint8Array): Decision<KvFact> {
+function describeAuthor({ caller, factVersion }: Call, operation: 'update' | 'patch'): Author | undefined {
+  if (caller === undefined || factVersion < 7) return undefined;
+  // The readers of a secret must not learn the principals of an ancestor namespace.
+  if (caller.isFromOtherNamespace === true) return { actor: '(ancestor namespace)', entityId: '', operation };
+  return { actor: caller.displayName, entityId: caller.entityId, operation };
+}
+
+function buildWriteDecision(path: string, data: Uint8Array, author: Author | undefined): Decision<KvFact> {
   return {
-    facts: [{ type: 'secretWritten', path, data }],
+    facts: [{ type: 'secretWritten', path, data, author }],
     reply: ([version]) => (version === undefined ? {} : { data: version }),
   };
 }

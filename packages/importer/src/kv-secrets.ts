@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { getObjectField } from '@lockstep/contract/json';
 import { secretImportBatchBytesMax } from './limits.ts';
 import { type ListedKvSecret, walkVersionedSecrets } from './listed-secrets.ts';
 import {
@@ -188,6 +189,7 @@ async function importVersions(
     if (bytes > 0 && bytes + size > secretImportBatchBytesMax) await send();
     batch[number] = {
       created_time: created,
+      created_by: getObjectField(getObjectField(metadata, 'versions') ?? {}, String(number))?.['created_by'],
       deletion_time: deletion,
       destroyed: data === undefined,
       ...(data === undefined ? {} : { data }),

@@ -180,6 +180,14 @@ export const dependentsPrefetchedPerTokenMax = 16;
 export const overdueKeysCountedPerScrapeMax = 50_000;
 /** Maximum mounts in a response of `sys/mount-conditions`. */
 export const conditionMountsPerListMax = 100;
+/** How long before its rotation time a KV secret counts as due soon. Two weeks leave time to obtain a third party's key. */
+export const rotationNoticeSeconds: number = 14 * 24 * 3600;
+/** Maximum entries of a rotation index that one request or metrics scrape examines. */
+export const dueSecretsExaminedMax = 20_000;
+/** Maximum secrets in a response of `sys/secret-rotations`. */
+export const dueSecretsPerListMax = 1_000;
+/** Maximum names in a warning about unknown policies, which must fit in a response header. */
+export const unknownPoliciesPerWarningMax = 5;
 /** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**

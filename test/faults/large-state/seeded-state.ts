@@ -85,7 +85,11 @@ async function applySecrets(state: StateDb, mount: MountId, { stateBytes, secret
     state.applyEntry(index, (writer) => {
       for (let at = 0; at < secretsPerEntry; at++) {
         const path = formatSeededPath(entry * secretsPerEntry + at);
-        kv.apply(writer.mount(mount), kvFacts.encode({ type: 'secretWritten', path, data }), context);
+        kv.apply(
+          writer.mount(mount),
+          kvFacts.encode({ type: 'secretWritten', author: undefined, path, data }),
+          context,
+        );
       }
     });
     await state.sync();

@@ -67,6 +67,28 @@ describe('filters', () => {
     expect([await summarize('user=boss'), await summarize('role=boss')]).toEqual([[], []]);
   });
 
+  test("find a workload's login and tokens by SPIFFE ID and host", async () => {
+    const [domain, spiffe_id] = [{ trust_domain: 'example.org' }, 'spiffe://example.org/nginx'];
+    for (const table of ['mounts', 'auth']) await root.write(`sys/${table}/spiffe`, { type: 'spiffe' });
+    await root.write('sys/auth/userpass', { type: 'userpass' });
+    await root.write('sys/policies/acl/any', { policy: 'path "*" { capabilities = ["update"] }' });
+    await root.write('spiffe/config', { ...domain, jwt_signing_algorithm: 'ES256' });
+    await root.write('spiffe/role/nginx', { template: '/nginx' });
+    await root.write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: 'a' });
+    await root.write('auth/spiffe/role/nginx', { workload_id_patterns: 'nginx', token_policies: 'any' });
+    for (const name of ['web-1', 'web-2']) {
+      const { session, entityId } = await root.logIn(name, ['any']);
+      await root.write(`identity/entity/id/${entityId}`, { name });
+      const jwt = await session.writeFor('data.token', 'spiffe/role/nginx/mintjwt', { audience: 'a' });
+      const workload = root.as(await root.as('').writeFor('auth.client_token', 'auth/spiffe/login', { jwt }));
+      await (await workload.createToken({})).send('GET', 'auth/token/lookup-self');
+    }
+    await (await root.createToken({ no_parent: true, meta: { spiffe_id } })).send('GET', 'auth/token/lookup-self');
+    expect(await search(root, `spiffe_id=${spiffe_id}`)).toHaveLength(6);
+    const paths = ['auth/token/lookup-self', 'auth/token/create', 'auth/spiffe/login'];
+    expect(await search(root, 'host=web-2')).toMatchObject(paths.map((path) => ({ path, spiffe_id, host: 'web-2' })));
+  });
+
   test.each(['outcome=failed', 'remote_address=web', 'remote_address=127.0.0.1/99'])('reject %s', async (query) => {
     expect(await root.status('GET', `sys/audit-query?${query}`)).toBe(400);
   });

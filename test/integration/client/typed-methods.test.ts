@@ -55,6 +55,11 @@ describe('typed methods', () => {
     const put = { path: 'app/db', data: { user: 'a', ports: [1, null] }, options: { cas: 0 } };
     expect(await applied(client.kv.put(put))).toMatchObject({ version: 1, destroyed: false, custom_metadata: {} });
     expect(await client.kv.put(put)).toMatchObject({ kind: 'refused', code: 'failed-precondition' });
+    await applied(client.kv.putMetadata({ path: 'app/db', rotate_by: '2030-01-01' }));
+    expect(await applied(client.kv.getMetadata({ path: 'app/db' }))).toMatchObject({
+      next_rotation_time: '2030-01-01T00:00:00.000Z',
+      versions: { 1: { created_by: { actor: 'root', operation: 'create' } } },
+    });
     expect(await applied(client.kv.get({ path: 'app/db' }))).toMatchObject({
       data: put.data,
       metadata: { version: 1 },

@@ -206,10 +206,17 @@ export class BackwardCompatibilityScenario {
       updated_time: '2021-01-01T00:00:00Z',
       oldest_version: 3,
       versions: {
-        3: { created_time: '2020-06-01T00:00:00Z', deletion_time: '2020-07-01T00:00:00Z', destroyed: true },
+        3: {
+          created_time: '2020-06-01T00:00:00Z',
+          deletion_time: '2020-07-01T00:00:00Z',
+          destroyed: true,
+          created_by: { actor: 'ldap-kim', operation: 'update', entity_id: 'e1' },
+        },
         4: { created_time: '2021-01-01T00:00:00Z', deletion_time: '', destroyed: false, data: { from: 'elsewhere' } },
       },
     });
+    await this.#write('secret/metadata/moved', { rotation_period: '90d', rotate_by: '2030-01-01' });
+    await this.#write('secret/data/moved', { data: { from: 'elsewhere' } });
     await this.#write('secret/data/app/gone', { data: { a: 1 } });
     await this.#send({ operation: 'delete', path: 'secret/metadata/app/gone' });
   }

@@ -1,7 +1,7 @@
 import type { AuditQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
 import { tryParseDuration } from '@lockstep/contract/duration';
-import { isJsonObject } from '@lockstep/contract/json';
+import { getStringArrayField, isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
@@ -19,6 +19,8 @@ interface QueryOptions extends GlobalOptions {
   readonly displayName?: string;
   readonly role?: string;
   readonly user?: string;
+  readonly spiffeId?: string;
+  readonly host?: string;
   readonly outcome?: string;
   readonly remoteAddress?: string;
   readonly requestId?: string;
@@ -33,14 +35,17 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     'query',
     'search the audit logs of all nodes, or audit files; exits with 2 if a node could not be searched',
     [
-      "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
+      "lockstep audit query --path 'secret/web/*' --operation read --since 24h",
       'lockstep audit query --user kim --outcome refused',
       'lockstep audit query --namespace shop --since 1h',
       'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
     ],
   )
     .argument('[file...]', `${auditFilesHelp}; omit them to search the cluster`)
-    .option('--path <path>', 'a pattern within any namespace: + matches one segment, a trailing * any suffix')
+    .option(
+      '--path <path>',
+      'a pattern within any namespace: + matches one segment, a trailing * any suffix; a KV path may omit data/',
+    )
     .option('--operation <name>', 'create, read, update, patch, delete, list, or write for create and update')
     .option(
       '--accessor <fingerprint>',
@@ -50,6 +55,8 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     .option('--display-name <name>', "the token's display name")
     .option('--role <name>', 'the role of the token or the login')
     .option('--user <name>', 'the user of the token or the login')
+    .option('--spiffe-id <id>', 'the SPIFFE ID with which the client logged in')
+    .option('--host <name>', "the entity that minted the client's SVID")
     .option('--outcome <name>', 'succeeded, refused or unknown')
     .option('--remote-address <address>', "the client's IP address, or a CIDR block")
     .option('--request-id <id>', "the request's id, as in its response")
@@ -67,7 +74,9 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
       if (files.length > 0) return await searchFiles(files, options, { print, terminal });
       const { api, exitWith } = connect(self);
-      const { matches, failures } = await searchCluster(api, options);
+      const { matches, failures, firstPage } = await searchCluster(api, options);
+      for (const note of describeSearch(firstPage, options, matches.length))
+        terminal.printError(`${stripControlCharacters(note)}\n`);
       for (const found of matches) print(found);
       for (const failure of failures) terminal.printError(`WARNING! ${stripControlCharacters(failure)}\n`);
       if (failures.length > 0) exitWith(remoteErrorExitCode);
@@ -84,23 +93,63 @@ async function searchFiles(
 ): Promise<void> {
   if (options.node !== undefined) throw createLocalError('--node cannot be combined with files');
   const query = buildQuery(options);
-  const { sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
+  const { readFirstHashChainLink, sortFilesOldestFirst } = await import('@lockstep/audit/read-trail');
   const { formatAuditedAction, queryAuditTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
   await withFileErrorsAsCliErrors(async () => {
+    const sorted = await sortFilesOldestFirst(files);
+    let isEmpty = true;
     // Print matches as they are found, because the files may not fit in memory.
-    for await (const action of queryAuditTrail(await sortFilesOldestFirst(files), query, () => unreadable++))
+    for await (const action of queryAuditTrail(sorted, query, () => unreadable++)) {
       print(formatAuditedAction(action));
+      isEmpty = false;
+    }
+    if (!isEmpty) return;
+    const period = describePeriod((await readFirstHashChainLink(sorted[0] ?? '')).time, options, 'their end');
+    const path = query.path === undefined ? '' : ` for ${query.path} (on a KV mount, with or without data/)`;
+    terminal.printError(`No requests match. Searched only these files${path}, ${period}.\n`);
   });
   if (unreadable > 0)
     terminal.printError(`WARNING! ${unreadable} lines are not valid audit lines: lockstep audit verify lists them\n`);
+}
+
+/** Says which paths the cluster searched, and what an empty result covers. */
+function describeSearch(page: JsonObject, options: QueryOptions, matchCount: number): readonly string[] {
+  const [apiPath, shortPath] = getStringArrayField(page, 'paths');
+  const others = shortPath === undefined ? '' : ', and the same name under metadata/, destroy/ and the other KV paths';
+  const namesPath = apiPath !== undefined && (apiPath !== options.path || matchCount === 0);
+  const notes = namesPath ? [`Searched for ${apiPath}${others}.`] : [];
+  if (matchCount > 0) return notes;
+  const nodes = [page['nodes']]
+    .flat()
+    .filter(isJsonObject)
+    .map(
+      ({ name, log_start_time: start }) =>
+        `  searched ${formatValue(name)} ${describePeriod(formatValue(start), options, 'now')}`,
+    );
+  return [...notes, 'No requests match.', ...nodes];
+}
+
+function describePeriod(logStartTime: string, { since, until }: QueryOptions, end: string): string {
+  const format = (ms: number): string => new Date(ms).toISOString();
+  const startMs = Date.parse(logStartTime);
+  const sinceMs = parseTimeOption('since', since || undefined) ?? -Infinity;
+  const untilMs = parseTimeOption('until', until || undefined);
+  const to = `to ${untilMs === undefined ? end : format(untilMs)}`;
+  if (Number.isNaN(startMs)) return `from an unknown time ${to}`;
+  if (startMs >= (untilMs ?? Infinity)) return `but the log starts only at ${format(startMs)}`;
+  return sinceMs > startMs ? `from ${format(sinceMs)} ${to}` : `from ${format(startMs)} (the start of the log) ${to}`;
 }
 
 /** Returns the most recent matching requests, oldest first, and a message for each node that was not searched. */
 async function searchCluster(
   api: ApiClient,
   options: QueryOptions,
-): Promise<{ readonly matches: readonly AuditMatch[]; readonly failures: readonly string[] }> {
+): Promise<{
+  readonly matches: readonly AuditMatch[];
+  readonly failures: readonly string[];
+  readonly firstPage: JsonObject;
+}> {
   const { path, operation, accessor, role, user, outcome, since, until, node } = options;
   const limit = Number(options.limit);
   if (!Number.isSafeInteger(limit) || limit < 1) throw createLocalError('limit must be a positive integer');
@@ -115,6 +164,8 @@ async function searchCluster(
     since,
     until,
     node,
+    host: options.host,
+    spiffe_id: options.spiffeId,
     entity_id: options.entity,
     display_name: options.displayName,
     remote_address: options.remoteAddress,
@@ -126,9 +177,11 @@ async function searchCluster(
   const found: AuditMatch[] = [];
   const failures: string[] = [];
   let after = '';
+  let firstPage: JsonObject = {};
   do {
     const pageLimit = Math.min(limit - found.length, pageMax);
     const { data, warnings } = await scoped.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
+    if (after === '') firstPage = data ?? {};
     if (Array.isArray(data?.['failed_nodes']) && data['failed_nodes'].length > 0) failures.push(...warnings);
     const requests = Array.isArray(data?.['requests']) ? data['requests'] : [];
     for (const request of requests)
@@ -136,7 +189,7 @@ async function searchCluster(
         found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, formatValue(value)])));
     after = formatValue(data?.['next'] ?? '');
   } while (after !== '' && found.length < limit);
-  return { matches: found.toReversed(), failures };
+  return { matches: found.toReversed(), failures, firstPage };
 }
 
 /**
@@ -158,7 +211,7 @@ const pageMax = 200;
 
 function buildQuery(options: QueryOptions): AuditQuery {
   const { namespace, path, operation, accessor, entity, displayName, since, until } = options;
-  const { role, user, outcome, remoteAddress, requestId } = options;
+  const { role, user, spiffeId, host, outcome, remoteAddress, requestId } = options;
   if (accessor !== undefined && !accessor.startsWith('hmac-sha256:'))
     throw createLocalError(
       'accessor must be a fingerprint, hmac-sha256:…, which lockstep write sys/audit-hash/file input=… gives',
@@ -172,6 +225,8 @@ function buildQuery(options: QueryOptions): AuditQuery {
     displayName,
     role,
     user,
+    spiffeId,
+    host,
     outcome,
     remoteAddress,
     requestId,
@@ -196,7 +251,9 @@ function formatMatch(found: AuditMatch): string {
   const path = `${found['namespace'] ?? ''}${found['path']}`;
   const origin = node === undefined ? time : `${time}  ${node}`;
   const reason = error === '' ? '' : `: ${error}`;
-  const login = ['user', 'role'].flatMap((field) => (found[field] ? `${field}=${found[field]}` : []));
+  const login = ['user', 'role', 'spiffe_id', 'host'].flatMap((field) =>
+    found[field] ? `${field}=${found[field]}` : [],
+  );
   const client = [name === '' ? 'unknown' : name, ...login].join(' ');
   return `${stripControlCharacters(`${origin}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
 }

@@ -1,8 +1,8 @@
-import type { Json } from '@lockstep/client/client';
+import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
 import { command, type SessionFactory } from '../command.ts';
-import { formatJson, printResponse, toSortedRows, formatTable } from '../output.ts';
+import { formatJson, printResponse, toSortedRows, formatTable, formatPrintable } from '../output.ts';
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
 import { resolveKvV2Path, createKvSubcommand, type KvMountOption } from './kv-path.ts';
 
@@ -11,6 +11,9 @@ interface PutOptions extends KvMountOption {
   readonly casRequired?: string;
   readonly deleteVersionAfter?: string;
   readonly customMetadata?: readonly string[];
+  readonly removeCustomMetadata?: readonly string[];
+  readonly rotationPeriod?: string;
+  readonly rotateBy?: string;
 }
 
 /** Builds the `lockstep kv metadata` command, which manages a secret's versions and settings. */
@@ -18,6 +21,7 @@ export function buildKvMetadataCommand(connect: SessionFactory): Command {
   return command('metadata', "manage a secret's versions and settings", [])
     .addCommand(get(connect))
     .addCommand(put(connect))
+    .addCommand(patch(connect))
     .addCommand(remove(connect));
 }
 
@@ -34,23 +38,48 @@ function get(connect: SessionFactory): Command {
       session.terminal.print(`====== Metadata ======\n${formatTable(toSortedRows(settings))}`);
       for (const [version, metadata] of Object.entries(isJsonObject(versions) ? versions : {}))
         if (isJsonObject(metadata))
-          session.terminal.print(`\n====== Version ${version} ======\n${formatTable(toSortedRows(metadata))}`);
+          session.terminal.print(
+            `\n====== Version ${version} ======\n${formatTable(toSortedRows(flattenAuthor(metadata)))}`,
+          );
     },
   );
 }
 
+function flattenAuthor({ created_by: author, ...version }: JsonObject): JsonObject {
+  if (!isJsonObject(author)) return version;
+  const entity = author['entity_id'] === undefined ? '' : ` (entity ${formatPrintable(author['entity_id'])})`;
+  return { ...version, created_by: formatPrintable(author['actor']) + entity };
+}
+
 function put(connect: SessionFactory): Command {
-  return createKvSubcommand('put', 'change settings', [
+  const base = createKvSubcommand('put', 'change settings', [
     'lockstep kv metadata put -max-versions=5 -custom-metadata=owner=ops secret/app/db',
-  ])
+  ]);
+  return withSettings(base, connect, 'write');
+}
+
+function patch(connect: SessionFactory): Command {
+  const base = createKvSubcommand('patch', 'change the settings of an existing secret, and merge its custom metadata', [
+    'lockstep kv metadata patch -rotation-period=90d secret/app/db',
+  ]).option('--remove-custom-metadata <key>', 'can be repeated', collectRepeatedOption);
+  return withSettings(base, connect, 'patch');
+}
+
+function withSettings(base: Command, connect: SessionFactory, operation: 'write' | 'patch'): Command {
+  return base
     .option('--max-versions <number>', 'versions to keep', parseWholeNumber)
     .option('--cas-required <true|false>', 'require check-and-set on every write')
     .option('--delete-version-after <duration>', 'delete each version after this duration')
     .option('--custom-metadata <key=value>', 'can be repeated', collectRepeatedOption)
+    .option('--rotation-period <duration>', 'report each value as overdue at this age; 0 removes the period')
+    .option(
+      '--rotate-by <date>',
+      'report the current value as overdue from this date (YYYY-MM-DD); "" removes the date',
+    )
     .action(async (path: string, options: PutOptions, self: Command) => {
       const session = connect(self);
       const response = await session.api.call(
-        'write',
+        operation,
         await resolveKvV2Path(session, 'metadata', path, options),
         buildFields(options),
       );
@@ -59,11 +88,17 @@ function put(connect: SessionFactory): Command {
 }
 
 function buildFields(options: PutOptions): { [name: string]: Json } {
+  const custom = {
+    ...parseKeyValueOptions(options.customMetadata ?? []),
+    ...Object.fromEntries((options.removeCustomMetadata ?? []).map((key) => [key, null])),
+  };
   return {
     ...(options.maxVersions === undefined ? {} : { max_versions: options.maxVersions }),
     ...(options.casRequired === undefined ? {} : { cas_required: options.casRequired }),
     ...(options.deleteVersionAfter === undefined ? {} : { delete_version_after: options.deleteVersionAfter }),
-    ...(options.customMetadata === undefined ? {} : { custom_metadata: parseKeyValueOptions(options.customMetadata) }),
+    ...(Object.keys(custom).length === 0 ? {} : { custom_metadata: custom }),
+    ...(options.rotationPeriod === undefined ? {} : { rotation_period: options.rotationPeriod }),
+    ...(options.rotateBy === undefined ? {} : { rotate_by: options.rotateBy }),
   };
 }
 

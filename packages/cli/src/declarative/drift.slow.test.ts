@@ -52,7 +52,7 @@ const withoutFields = `auth/approle/role/a auth/cert/config auth/ldap/groups/a a
 /** One resource of each kind, with as few fields as possible. */
 const objects: { readonly [path: string]: JsonObject } = {
   ...Object.fromEntries(withoutFields.map((path) => [path, {}])),
-  'auth/approle/role/legacy': { policies: 'a', period: '1h', bound_cidr_list: '127.0.0.1/32' },
+  'auth/approle/role/legacy': { policies: 'default', period: '1h', bound_cidr_list: '127.0.0.1/32' },
   'auth/aws/config/client': { sts_endpoint: 'http://127.0.0.1:1', iam_endpoint: 'http://127.0.0.1:1' },
   'auth/aws/config/identity': { ec2_alias: 'role_id' },
   'auth/aws/config/sts/111122223333': { sts_role: 'arn:aws:iam::111122223333:role/a' },

@@ -9,6 +9,7 @@ import { type DoctorFinding, createProblemFinding, createWarningFinding } from '
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
 import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
+import { checkSecretRotations } from './secret-rotations.ts';
 import { checkTimeWithoutToken } from './time.ts';
 
 /**
@@ -47,6 +48,7 @@ export async function checkCluster(
       }),
       ...(await checkRegions(api, members)),
       ...(await checkAuthorities(api, new Date())),
+      ...(await checkSecretRotations(api)),
     ];
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

@@ -92,8 +92,11 @@ function isNamespaceLocked(error: unknown): boolean {
 const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
 async function callApiOnce(path: string, options: RequestOptions): Promise<ApiResponse> {
-  const text = await (await sendRequest(path, options)).text();
-  return parseResponse(text === '' ? {} : parseExactJson(text));
+  const response = await sendRequest(path, options);
+  const text = await response.text();
+  if (text !== '') return parseResponse(parseExactJson(text));
+  const warning = response.headers.get('X-Lockstep-Warning');
+  return { ...parseResponse({}), warnings: warning === null ? [] : [warning] };
 }
 
 /** Sends one request, and returns the unread response. Throws an {@link ApiError} unless it is successful. */

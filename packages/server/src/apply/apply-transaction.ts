@@ -11,6 +11,7 @@ import { writeIdempotencyRecord } from './idempotency.ts';
 import { fillEventMetadataFromWriteResult } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { updateNamespaceUsage } from './namespace-usage.ts';
+import { updateClusterRotationIndex } from './rotation-index.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
@@ -136,6 +137,7 @@ function completeTransaction(
     writer.rollback();
     return { kind: 'conflict', expect: { kind: 'quota-exceeded', message } };
   }
+  updateClusterRotationIndex(writer);
   writer.commit();
   return { kind: 'applied', ...output };
 }

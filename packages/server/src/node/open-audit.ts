@@ -18,6 +18,7 @@ import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
 import type { MemberQueries } from '../features/cluster/member-queries.ts';
 import { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
+import { createAuditPathResolver } from '../features/audit/query-route.ts';
 import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -33,7 +34,7 @@ export interface AuditFileStatus {
 export interface AuditSubsystem {
   readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
-  readonly auditRoutes: Engine;
+  readonly auditRoutes: (host: Host) => Engine;
   /**
    * Starts periodically writing the latest hash of each audit log to the Raft log, so that truncation can be detected.
    */
@@ -73,7 +74,15 @@ export async function openAudit(options: {
   return {
     audit,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
-    auditRoutes: createAuditDeviceRoutes({ configured: config.audit, devices, fingerprint, search, newId: randomUUID }),
+    auditRoutes: (host) =>
+      createAuditDeviceRoutes({
+        configured: config.audit,
+        devices,
+        fingerprint,
+        search,
+        resolvePath: createAuditPathResolver(host),
+        newId: randomUUID,
+      }),
     startHeadPublisher: (host) => {
       const publisher = new AuditChainHeadPublisher({
         devices,

@@ -43,7 +43,7 @@ import { nodeRoutes } from './node-routes.ts';
 export interface FeatureOptions {
   readonly consensus: Consensus;
   /** The routes of `sys/audit`. */
-  readonly auditRoutes: Engine;
+  readonly auditRoutes: (host: Host) => Engine;
   readonly plugins: PluginSettings;
   readonly checkSeals: RegionSealCheck;
   readonly flushMembers: FlushMembers;
@@ -89,7 +89,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
       { path: 'sys/', id: mounts.system, engine: importRecordRoutes(host), isNamespaced: true },
       { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
-      { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
+      { path: 'sys/', id: mounts.audit, engine: options.auditRoutes(host) },
       { path: 'sys/', id: mounts.audit, engine: auditEngine },
       { path: 'sys/', id: mounts.policy, engine: policyEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.system, engine: system },

@@ -5,6 +5,7 @@ import { registerRegionGauges } from '../features/regions/region-gauges.ts';
 import { registerOverdueWorkGauges, registerPauseGauge } from '../features/usage/backlog-gauges.ts';
 import { registerMountConditionGauge } from '../features/usage/mount-conditions.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
+import { registerSecretRotationGauge } from '../features/usage/secret-rotations.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import type { Host } from '../request/host.ts';
 import type { NodeContext } from './node-context.ts';
@@ -27,6 +28,7 @@ export function registerStateGauges(
   registerMountConditionGauge(metrics.registry, { sealController, host, wallMs });
   registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerSecretRotationGauge(metrics.registry, { sealController, host, wallMs }, isReporting);
   const canReadState = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
   registerPauseGauge(metrics.registry, host, canReadState);
   const clusterTimeMs = (): number | undefined =>

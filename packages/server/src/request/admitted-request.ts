@@ -22,6 +22,8 @@ export interface AdmittedRequest {
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];
+  /** Set if the request names policies that do not exist. */
+  readonly policyWarning?: string | undefined;
   /** The token is valid, and the policies, identity and namespaces that admitted the request are unchanged. */
   readonly expects: readonly TransactionExpectation[];
   /** Collects the reads of the later steps. `call.state` records in it. */

@@ -30,6 +30,7 @@ import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
+import { findAuditedWorkload } from './audit/audited-workload.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-identity.ts';
 import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Authorizer, StateReader, TokenVerifier } from './host-interfaces.ts';
@@ -89,7 +90,7 @@ export function authenticateRequest(
     findValidToken(host, request.token, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
-  if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token);
+  if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token, () => findAuditedWorkload(host, token));
   else if (!unwrapPaths.test(request.path)) return undefined;
   const permissions = resolvePermissions(host, token, scope);
   host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });

@@ -64,6 +64,7 @@ export const genericResourceHandler: ResourceHandler = {
 const fieldsOmittedIfEmpty = new Set([
   'audience',
   'credential_config',
+  'rotate_by',
   'rotation_period',
   'rotation_schedule',
   'rotation_window',

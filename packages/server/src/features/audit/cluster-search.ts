@@ -85,6 +85,7 @@ function buildReply(
     device: `${pages[0]?.device}/`,
     requests: actions.map(({ node, action }) => ({ ...formatAuditedAction(action), node: node.name })),
     next: next.map(({ node, cursor }) => `${node.node}:${cursor}`).join(','),
+    nodes: pages.map(({ node, logStartTime = '' }) => ({ name: node.name, log_start_time: logStartTime })),
     failed_nodes: failures.map(formatFailedNode),
   };
   if (failures.length === 0) return { data };

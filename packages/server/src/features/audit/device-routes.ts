@@ -9,7 +9,7 @@ import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-sys
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
-import { createAuditQueryRoute } from './query-route.ts';
+import { type AuditPathResolver, createAuditQueryRoute } from './query-route.ts';
 import { formatAuditDeviceOptions, type AuditDeviceConfig } from './prepare-device.ts';
 
 export interface AuditRouteOptions {
@@ -19,6 +19,7 @@ export interface AuditRouteOptions {
   /** Returns the HMAC that replaces a value in the audit log. It is the same on all devices and nodes. */
   readonly fingerprint: (text: string) => string;
   readonly search: ClusterAuditSearch;
+  readonly resolvePath: AuditPathResolver;
   readonly newId: () => string;
 }
 
@@ -35,7 +36,7 @@ export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
       enableRoute(options),
       disableRoute(options),
       hashRoute(options),
-      createAuditQueryRoute(options.search),
+      createAuditQueryRoute(options.search, options.resolvePath),
     ],
     apply: () => {
       throw new Error('invariant broken: audit facts must be applied by the audit mount');

@@ -19,7 +19,8 @@ export interface AuditSearchRequestToNode {
 }
 
 export type AuditSearchResponseFromNode =
-  | { readonly kind: 'page'; readonly device: string; readonly page: AuditActionsPage }
+  /** A member with an earlier build omits `logStartTime`. */
+  | { readonly kind: 'page'; readonly device: string; readonly page: AuditActionsPage; readonly logStartTime?: string }
   | MemberRefusal;
 
 interface SearchDependencies {

@@ -16,16 +16,28 @@ describe('an audit search before fact version 6', () => {
       devices: { try: () => Promise.reject(new Error('the test enables no device')) },
       fingerprint: String,
       newId: randomUUID,
+      resolvePath: (_call, _namespace, path) => path.replace('/', '/data/'),
       search: async (_call, request) => ({ data: { count: sent.push(request) } }),
     });
     await tryEngine(engine, { random: randomBytes, factVersion: 5, namespace }).request('read', 'audit-query', filters);
     return { ...sent[0]?.query };
   }
 
-  it.each([{ role: 'a' }, { user: 'a' }, { outcome: 'refused' }, { remote_address: '127.0.0.1' }, { request_id: 'a' }])(
+  it.each([
+    { role: 'a' },
+    { user: 'a' },
+    { outcome: 'refused' },
+    { remote_address: '127.0.0.1' },
+    { request_id: 'a' },
+    { host: 'a' },
+  ])(
     'refuses %j, which an earlier build would ignore',
     async (filters) => await expect(buildQuery(filters)).rejects.toThrow('lockstep upgrade finish'),
   );
+
+  it('sends the API form of a KV path', async () => {
+    expect(await buildQuery({ path: 'secret/web' })).toMatchObject({ path: 'secret/data/web' });
+  });
 
   it('is refused in a namespace', async () => {
     const namespace = { id: NamespaceId('abcde'), path: 'shop/', ancestors: [rootNamespace] };

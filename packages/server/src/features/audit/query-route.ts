@@ -1,5 +1,5 @@
 import { auditOutcomes } from '@lockstep/audit/query-trail';
-import type { Call, Route } from '@lockstep/contract/engine';
+import type { Call, Reply, Route } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
@@ -13,7 +13,10 @@ import {
   auditSearchPageSizeMax,
   tenantAuditSearchesMax,
 } from '../../limits.ts';
-import { getTenantId } from '../../request/scope.ts';
+import type { MountRouter } from '../../request/host-interfaces.ts';
+import { resolveKvPath } from '../../request/kv-path.ts';
+import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
+import { getCallScope, getTenantId } from '../../request/scope.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { AuditFileSearchParams } from './search-audit.ts';
 
@@ -24,7 +27,7 @@ const fields = {
     description: "Path of a namespace below the request's; its descendants match too, except those of root",
   }),
   path: textField({
-    description: 'Pattern for the path within the namespace: + matches one segment, a trailing * matches anything',
+    description: 'Pattern for the path: + matches one segment, a trailing * matches anything; a KV path may omit data/',
   }),
   operation: textField({
     description: 'Operation of the request; write matches create and update',
@@ -35,6 +38,8 @@ const fields = {
   display_name: textField({ description: 'Display name of the token' }),
   role: textField({ description: 'Role of the token or the login' }),
   user: textField({ description: 'User of the token or the login' }),
+  spiffe_id: textField({ description: 'SPIFFE ID with which the client logged in' }),
+  host: textField({ description: "Name of the entity that minted the client's SVID" }),
   outcome: textField({ description: 'Outcome of the request', oneOf: auditOutcomes }),
   remote_address: textField({ description: "The client's IP address, or a CIDR block", max: 64 }),
   request_id: textField({ description: 'ID of the request, as in its response', max: 64 }),
@@ -55,7 +60,7 @@ const fields = {
  * Creates the `sys/audit-query` route, which searches one file audit device on each node. Outside the root namespace, it
  * returns only the requests in that namespace and its descendants, without HMACs.
  */
-export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFact> {
+export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: AuditPathResolver): Route<AuditFact> {
   /** The top-level namespace of each running search outside the root namespace. */
   const tenants: NamespaceId[] = [];
   return route({
@@ -68,7 +73,15 @@ export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFa
     handle: async (call, input) => {
       const [node, device] = [emptyToUndefined(input.node), emptyToUndefined(input.device)];
       const query = buildQuery(call, input);
-      if (call.namespace.id === rootNamespace) return { reply: await search(call, { node, device, query }) };
+      const apiPath = query.path && resolvePath(call, query.namespace ?? '', query.path);
+      // A member with an earlier build matches only the path that was logged.
+      const path = call.factVersion < 7 ? apiPath : query.path;
+      const paths = [...new Set([apiPath, path])].filter((one) => one !== undefined);
+      const run = async (filters: Query): Promise<Reply> => {
+        const reply = await search(call, { node, device, query: { ...filters, path } });
+        return { ...reply, data: { ...reply.data, paths } };
+      };
+      if (call.namespace.id === rootNamespace) return { reply: await run(query) };
       const restricted = restrictToNamespace(call, query);
       const tenant = getTenantId(call.namespace);
       if (
@@ -78,12 +91,26 @@ export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFa
         throw new LockstepError('rate-limited', 'too many audit searches are in progress: try again shortly');
       tenants.push(tenant);
       try {
-        return { reply: await search(call, { node, device, query: restricted }) };
+        return { reply: await run(restricted) };
       } finally {
         tenants.splice(tenants.indexOf(tenant), 1);
       }
     },
   });
+}
+
+/** Adds `data/` to the short form of a KV path or pattern. `namespace` is relative to the call's. */
+export type AuditPathResolver = (call: Call, namespace: string, path: string) => string;
+
+export function createAuditPathResolver(host: MountRouter): AuditPathResolver {
+  return (call, namespace, given) => {
+    const searched = descendByPath(host, getCallScope(call), namespace.replace(/^\/+/, '')).scope;
+    const { scope, path } = descendByPath(host, searched, given);
+    const { apiPath, secret } = resolveKvPath(host, scope, path);
+    // These patterns already match `data/`.
+    if (secret === undefined || /^(?:\+\/|(?:data|metadata)?\*$)/.test(secret.name)) return given;
+    return given.slice(0, given.length - path.length) + apiPath;
+  };
 }
 
 type Query = AuditFileSearchParams['query'];
@@ -100,8 +127,12 @@ function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
   // A member with an earlier build would ignore these filters.
   if (Object.values(recentFilters).some((value) => value !== undefined))
     requireFactVersion(call, 6, 'an audit search by role, user, outcome, remote_address or request_id');
+  const [spiffeId, host] = [emptyToUndefined(input.spiffe_id), emptyToUndefined(input.host)];
+  if ((spiffeId ?? host) !== undefined) requireFactVersion(call, 7, 'an audit search by spiffe_id or host');
   return {
     ...recentFilters,
+    spiffeId,
+    host,
     namespace: emptyToUndefined(input.namespace),
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
     // An earlier build logs and finds every write as `update`.

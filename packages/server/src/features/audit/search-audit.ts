@@ -1,4 +1,9 @@
-import { type AuditActionsPage, listNewestAuditedActions, type AuditPageQuery } from '@lockstep/audit/newest-actions';
+import {
+  type AuditActionsPage,
+  listNewestAuditedActions,
+  type AuditPageQuery,
+  readAuditLogStartTime,
+} from '@lockstep/audit/newest-actions';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditSearchPageCharsMax, auditSearchTextLengthMax, auditSearchTimeoutMs } from '../../limits.ts';
 
@@ -11,14 +16,16 @@ export interface AuditFileSearchParams {
  * Result of an audit search. Errors are returned as values, because a worker thread passes on only an error's message.
  */
 export type AuditSearchResult =
-  | { readonly kind: 'page'; readonly page: AuditActionsPage }
+  | { readonly kind: 'page'; readonly page: AuditActionsPage; readonly logStartTime: string }
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
 
 /** Returns one page of matching requests. Runs in a worker thread because it reads many lines. */
 export async function searchAudit({ path, query }: AuditFileSearchParams): Promise<AuditSearchResult> {
   const signal = AbortSignal.timeout(auditSearchTimeoutMs);
   try {
-    return { kind: 'page', page: limitPageSize(await listNewestAuditedActions(path, { ...query, signal })) };
+    const page = limitPageSize(await listNewestAuditedActions(path, { ...query, signal }));
+    // Retention may delete the oldest file at any time. The start is then reported as unknown.
+    return { kind: 'page', page, logStartTime: await readAuditLogStartTime(path).catch(() => '') };
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     if (!signal.aborted) throw error;

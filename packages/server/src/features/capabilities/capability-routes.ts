@@ -23,6 +23,7 @@ import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fiel
 import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
+import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
 import { resolvePermissions, findValidToken } from '../../request/authenticate.ts';
@@ -54,6 +55,7 @@ export function capabilityRoutes(host: Authorizer): Engine {
         ...capabilityQueryRoutes(host),
         ...aclInspectionRoutes(host),
         ...apiDescriptionRoutes(host),
+        createSecretRotationsRoute(host),
       ]),
       ...readOnlySysRoutes(host),
       createMountConditionsRoute(host),

@@ -1,6 +1,7 @@
 import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { unknownPolicyWarningPrefix } from '@lockstep/contract/policy-name';
 import type { UnaryResponse } from '../../request/api-request.ts';
 import {
   type ErrorReply,
@@ -38,19 +39,25 @@ function buildDefaultReply(operation: Operation, path: string, response: UnaryRe
   const { reply } = response;
   if (reply.raw !== undefined) {
     // The body has no place for warnings.
-    const headers = (reply.warnings ?? []).flatMap((warning) => [
-      'X-Lockstep-Warning',
-      warning.replaceAll(/[^ -~]/g, '?'),
-    ]);
+    const headers = toWarningHeaders(reply.warnings ?? []);
     if (reply.raw.body.length === 0) return { ...empty, headers };
     return { status: 200, contentType: reply.raw.contentType, body: reply.raw.body, headers };
   }
   if (isEmptyReadResult(operation, reply)) return buildErrorReply({ kind: 'error', code: 'not-found', messages: [] });
-  const parts = [reply.data, reply.auth, reply.warnings, reply.lease, reply.wrapped];
-  if (parts.every((part) => part === undefined)) return empty;
+  if ([reply.data, reply.auth, reply.lease, reply.wrapped].every((part) => part === undefined)) {
+    const { warnings } = reply;
+    if (warnings === undefined) return empty;
+    // Tools often create a role before its policy, and some accept only Vault's 204.
+    if (warnings.length === 1 && warnings[0]?.startsWith(unknownPolicyWarningPrefix) === true)
+      return { ...empty, headers: toWarningHeaders(warnings) };
+  }
   const envelope = buildResponseEnvelope(response);
   // Old clients read these fields at the top level, new ones in `data`. Envelope fields take precedence.
   return buildJsonReply(200, repeatsDataAtTop(path) ? { ...reply.data, ...envelope } : envelope);
+}
+
+function toWarningHeaders(warnings: readonly string[]): readonly string[] {
+  return warnings.flatMap((warning) => ['X-Lockstep-Warning', warning.replaceAll(/[^ -~]/g, '?')]);
 }
 
 const empty: HttpReply = { status: 204, contentType: jsonContentType, body: undefined, headers: [] };

@@ -1,5 +1,5 @@
 // Converts the pipeline's requests, tokens and responses to the input of an audit entry.
-import type { AuditedCaller } from '@lockstep/audit/audited-auth';
+import type { AuditedCaller, AuditedWorkload } from '@lockstep/audit/audited-auth';
 import type { UnhashedAuditFields } from '@lockstep/audit/audited-data';
 import type {
   AuditedHeader,
@@ -41,6 +41,8 @@ export interface AuditedMount {
 /** A caller's token, and the results of the authorization steps that the request has reached. */
 export interface CallerAccess {
   readonly token: Token;
+  /** Called once for each token record. */
+  readonly findWorkload: () => AuditedWorkload | undefined;
   readonly identityPolicies: readonly string[] | undefined;
   readonly isAllowed: boolean | undefined;
   /** True for a write that needs the `create` capability. */
@@ -82,7 +84,7 @@ export function toAuditedRequest(
 const callersByToken = new WeakMap<Token, AuditedCaller>();
 
 /** Returns the same object for the same token record, which lets the formatter reuse its JSON. */
-export function toAuditedCaller({ token }: CallerAccess): AuditedCaller {
+export function toAuditedCaller({ token, findWorkload }: CallerAccess): AuditedCaller {
   const cached = callersByToken.get(token);
   if (cached !== undefined) return cached;
   const caller: AuditedCaller = {
@@ -95,6 +97,7 @@ export function toAuditedCaller({ token }: CallerAccess): AuditedCaller {
     ttlSeconds: token.ttlSeconds,
     createdMs: token.createdMs,
     login: getTokenRoleAndUser(token),
+    workload: findWorkload(),
   };
   callersByToken.set(token, caller);
   return caller;

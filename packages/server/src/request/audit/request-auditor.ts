@@ -102,8 +102,14 @@ export class RequestAuditor {
   }
 
   /** Records the caller as soon as it is authenticated, so that a later error is attributed to it. */
-  setCaller(request: ApiRequest, token: Token): void {
-    this.#callers.set(request, { token, identityPolicies: undefined, isAllowed: undefined, isCreate: false });
+  setCaller(request: ApiRequest, token: Token, findWorkload: CallerAccess['findWorkload']): void {
+    this.#callers.set(request, {
+      token,
+      findWorkload,
+      identityPolicies: undefined,
+      isAllowed: undefined,
+      isCreate: false,
+    });
   }
 
   /** Records what authorization has found out about the caller. Does nothing for an unauthenticated request. */

@@ -14,6 +14,7 @@ import type { Host } from '../../host.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
 import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
+import { findUnknownPolicyWarning } from './unknown-policies.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
 import { isConsoleLogout } from '../../session-cookie.ts';
@@ -69,6 +70,7 @@ function admit(
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
   dependOnNamespaceNames(host, request, mount);
+  const { storedPath } = target;
   const mountExpects = mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [];
   return {
     scope,
@@ -80,13 +82,14 @@ function admit(
     fields: parsed.values,
     call,
     unknownFields: validateUndeclaredFields(mount.engine.vaultFields ?? [], request, parsed.unknown),
+    policyWarning: findUnknownPolicyWarning(host, acl, { route, fields: parsed.values, scope, storedPath }),
     expects: [...reads.take(principal?.expects ?? []), ...mountExpects],
     reads,
     restoredIndex,
     mountsUnchanged,
-    storedPath: target.storedPath,
     target,
     capability: anyOf[0],
+    storedPath,
   };
 }
 

@@ -1,4 +1,5 @@
 import type { Reply, SecretRevision } from '@lockstep/contract/engine';
+import type { AuditedLogin } from '@lockstep/audit/entry';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { Secret } from '@lockstep/contract/secret';
@@ -6,8 +7,9 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { recheckIssuedCredentialsAfterMs } from '../../../limits.ts';
 import type { RequestContext } from '../../admitted-request.ts';
+import { findAuditedWorkload } from '../../audit/audited-workload.ts';
 import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
-import { findValidToken } from '../../authenticate.ts';
+import { findAnyToken, findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
 import { isLoginRoute } from '../../login/login-failures.ts';
@@ -37,7 +39,9 @@ export async function finalizeResponse(
     // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
     if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
       response = await warnUnlessReplicated(host, response, context.deadline, context.request.releaseSlot);
-    const login = isLoginRoute(context.admitted) ? { ...context.subject, auth: reply.auth } : undefined;
+    const login = isLoginRoute(context.admitted)
+      ? { ...context.subject, ...describeIssuedToken(host, context, reply) }
+      : undefined;
     await context.audited.response(response, login);
     const leaseId = leased?.id ?? reply.lease?.id;
     if (performance.now() - context.startMs > recheckIssuedCredentialsAfterMs) {
@@ -45,13 +49,22 @@ export async function finalizeResponse(
       await revalidateIssuedTokens(host, context, [reply.auth?.clientToken, response.wrapped?.token]);
     }
     recordRequestUse(host, context.admitted, { revision });
-    return response;
+    const { policyWarning } = context.admitted;
+    // A new token has Vault's own warning.
+    if (policyWarning === undefined || reply.auth !== undefined) return response;
+    return { ...response, warnings: [...(response.warnings ?? []), policyWarning] };
   } catch (error) {
     if (leased !== undefined) host.revokeInBackground(leased);
     // A write has taken effect, although its client gets an error.
     if (!isReadOperation(context.request.operation)) recordRequestUse(host, context.admitted, {});
     throw error;
   }
+}
+
+function describeIssuedToken(host: Host, { admitted }: RequestContext, { auth }: Reply): AuditedLogin {
+  if (auth?.metadata['spiffe_id'] === undefined) return { auth };
+  const token = findAnyToken(host, Secret.fromText(auth.clientToken), admitted.call.now);
+  return { auth, workload: token && findAuditedWorkload(host, token) };
 }
 
 /**

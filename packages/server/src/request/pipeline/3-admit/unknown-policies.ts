@@ -1,0 +1,44 @@
+import { isPolicyName, unknownPolicyWarningPrefix } from '@lockstep/contract/policy-name';
+import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
+import type { Acl } from '@lockstep/policy/acl';
+import { listEquivalentPathRules } from '@lockstep/policy/policy-path';
+import { unknownPoliciesPerWarningMax } from '../../../limits.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { TokenVerifier } from '../../host-interfaces.ts';
+
+/**
+ * Returns a warning if a write names policies that do not exist. It omits a policy that the caller may neither list nor
+ * read.
+ */
+export function findUnknownPolicyWarning(
+  host: TokenVerifier,
+  acl: Acl | undefined,
+  { route, fields, scope, storedPath }: Pick<AdmittedRequest, 'route' | 'fields' | 'scope' | 'storedPath'>,
+): string | undefined {
+  if (route.operation === 'read' || acl === undefined) return undefined;
+  const named = new Set<string>();
+  for (const field of Object.keys(route.fields)) {
+    const [grants, value] = [route.fields[field]?.grantsPolicies, fields[field]];
+    if ((grants === 'names' || grants === 'choices') && Array.isArray(value))
+      for (const name of value) named.add(String(name).toLowerCase());
+  }
+  // A JWT role's template is not a policy name.
+  const unknown = host.tokens.unknownPolicies(scope.id, [...named].filter(isPolicyName));
+  if (unknown.length === 0) return undefined;
+  const canList = canAccess(acl, '', 'list');
+  const visible = withWorkBudgetSync(() => unknown.filter((name) => canList || canAccess(acl, name, 'read')));
+  if (visible.length === 0) return undefined;
+  const names = visible.slice(0, unknownPoliciesPerWarningMax).map((name) => `"${name}"`);
+  const more = visible.length > names.length ? ` and ${visible.length - names.length} more` : '';
+  return `${unknownPolicyWarningPrefix} ${scope.path}${storedPath} names ${names.join(', ')}${more}; create the policy or correct the name`;
+}
+
+function canAccess(acl: Acl, name: string, capability: 'list' | 'read'): boolean {
+  const path = `sys/policies/acl/${name}`;
+  return (
+    acl.allows(path, capability, { parameters: {}, wrapSeconds: undefined }) &&
+    listEquivalentPathRules(acl, { path, equivalentPaths: [{ path: `sys/policy/${name}` }] }).every(
+      ({ rule }) => !rule.isDeny,
+    )
+  );
+}

@@ -1,0 +1,106 @@
+import { TimeMs } from '@lockstep/contract/ids';
+import * as engines from '@lockstep/server/engines';
+import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/access/grants';
+import type { Host } from '@lockstep/server/request/host';
+import { resolveKvPath } from '@lockstep/server/request/kv-path';
+import { rootScope } from '@lockstep/server/request/scope';
+import { rootCertificates } from 'node:tls';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
+import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
+
+let node: TestNode;
+let root: Session;
+let host: Host;
+beforeAll(async () => {
+  node = await startTestNode();
+  root = new Session(node, node.rootToken);
+  const observer = observeHost();
+  await mountEveryEngine(node);
+  host = observer.host();
+});
+afterAll(() => node.close());
+
+const token_policies = ['Ordres', 'default'];
+const jwt = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'a' };
+const objects = {
+  'auth/approle/role/a': { token_policies },
+  'auth/aws/role/a': { token_policies, bound_iam_principal_arn: 'arn:aws:iam::123456789012:*' },
+  'auth/cert/certs/a': { token_policies, certificate: rootCertificates.at(-1) },
+  'auth/jwt/role/a': { ...jwt, token_policies: [...token_policies, 'r-{{.r}}'], token_policies_template_claims: true },
+  'auth/kubernetes/role/a': { token_policies, bound_service_account_names: 'a', bound_service_account_namespaces: 'a' },
+  'auth/ldap/config': { token_policies, url: 'ldaps://127.0.0.1:1' },
+  'auth/ldap/groups/a': { policies: token_policies },
+  'auth/ldap/users/a': { policies: token_policies },
+  'auth/oidc/role/a': { ...jwt, policies: token_policies },
+  'auth/spiffe/role/a': { token_policies, workload_id_patterns: 'a' },
+  'auth/token/roles/a': { allowed_policies: token_policies, allowed_policies_glob: 'r-*' },
+  'auth/userpass/users/a': { token_policies, password: 'correct horse' },
+};
+
+async function writeForWarnings(session: Session, path: string, fields: { [name: string]: unknown }): Promise<string> {
+  const request = { method: 'POST', headers: { 'x-vault-token': session.token }, body: JSON.stringify(fields) };
+  const response = await fetch(`${node.http}/v1/${session.namespace}${path}`, request);
+  const text = (await response.text()) || '{}';
+  expect(response.ok, text).toBe(true);
+  return [response.status, JSON.parse(text).warnings, response.headers.get('x-lockstep-warning')]
+    .flat()
+    .filter(Boolean)
+    .join(' ');
+}
+
+async function listGrants(): Promise<readonly Grant[]> {
+  const call = { now: TimeMs(Date.now()), signal: new AbortController().signal };
+  const grants: Grant[] = [];
+  for await (const grant of iterateGrants(host, rootScope, call)) grants.push(grant);
+  return grants;
+}
+
+test('warns of unknown policies in every auth method, and lists its grants', async () => {
+  expect((await listGrants()).flatMap(({ policies }) => policies)).toEqual([]);
+  const identities = { 'identity/entity': { policies: token_policies }, 'identity/group': { policies: 'ordres' } };
+  for (const [path, fields] of Object.entries({ ...objects, ...identities }))
+    expect(await writeForWarnings(root, path, fields)).toContain(`unknown policy: ${path} names "ordres";`);
+  const grants = await listGrants();
+  expect(grants.map(({ path }) => path).toSorted()).toEqual(Object.keys(objects));
+  for (const { path, policies, policyGlobs } of grants)
+    expect([policies, policyGlobs], path).toEqual([['default', 'ordres'], /jwt|token/.test(path) ? ['r-*'] : []]);
+  for (const engine of Object.values(engines).filter((one) => one.class === 'auth')) {
+    const listed = grants.filter(({ mount }) => mount.path === `auth/${engine.kind}/`);
+    expect(listed, `add each kind of grant of ${engine.kind} to this test`).toHaveLength(
+      Math.max(1, listGrantSources(engine).length),
+    );
+  }
+});
+
+test('keeps status 204, and reveals only the absence of policies that the caller may see', async () => {
+  const path = 'auth/approle/role/b';
+  const write = async (rules: string): Promise<string> => {
+    const session = await root.grant('writer', `path "auth/*" { capabilities = ["create", "update"] }\n${rules}`);
+    return await writeForWarnings(session, path, { token_policies: 'web-a,db-a,writer' });
+  };
+  const readWeb = 'path "sys/policies/acl/web-*" { capabilities = ["read"] }\n';
+  expect(await write('')).toBe('204');
+  expect(await write(`${readWeb}path "sys/policy/*" { capabilities = ["deny"] }`)).toBe('204');
+  expect(await write(readWeb)).toContain(`204 unknown policy: ${path} names "web-a";`);
+  expect(await write('path "sys/policies/acl" { capabilities = ["list"] }')).toContain('names "web-a", "db-a";');
+  const tenant = await root.createTenant('shop');
+  expect(await writeForWarnings(tenant, 'identity/entity', { policies: 'admin,writer' })).toContain('names "writer";');
+  expect(await writeForWarnings(root, 'auth/token/create', { policies: ['x'] })).toBe('200 Policy "x" does not exist');
+});
+
+test.each([
+  ['secret/a/b', 'secret/data/a/b', 'secret/a/b'],
+  ['secret/data/a/b', 'secret/data/a/b', 'secret/a/b'],
+  ['secret/a/*', 'secret/data/a/*', 'secret/a/*'],
+  ['secret/', 'secret/data/', 'secret/'],
+  ...['secret/data/delete/a', 'secret/metadata/a', 'secret/config', 'kv-v1/data/a', 'none/a'].map((path) => [
+    path,
+    path,
+    path,
+  ]),
+])('resolves the path %s', (path, apiPath, shortPath) => {
+  expect(resolveKvPath(host, rootScope, path)).toMatchObject({ apiPath, shortPath });
+});
