@@ -197,7 +197,7 @@ export interface LoginGrant {
         readonly isEphemeral?: boolean;
       }
     | undefined;
-  /** The accessor of the presented credential, if it has one and can be used again. The access inventory records it. */
+  /** The accessor of the presented AppRole secret ID, if it can be used again. The access inventory records it. */
   readonly credentialAccessor?: string | undefined;
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];

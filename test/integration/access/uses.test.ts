@@ -33,6 +33,8 @@ import {
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
+import { usesScenarioFacts } from '../recordings/uses-scenario.fixture.ts';
+import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
 
 // The node's clock moves only when a test advances it, and the node writes nothing in the background.
 const folder = createTemporaryFolder('lockstep-uses-');
@@ -142,7 +144,7 @@ test('records the capability and the spelling that the ACL checked, and no refus
 
 test('stores neither tokens, lease IDs nor cubbyhole names, and no path in a key', async () => {
   const token = await createToken('hidden');
-  await send(token, 'write', 'cubbyhole/private/name', { a: 'b' });
+  await send(token, 'write', `cubbyhole/private/${token}`, { a: 'b' });
   await send(token, 'write', 'sys/leases/revoke/database/creds/web/AAAAAAAAAAAAAAAAAAAAAAAA');
   for (const path of ['auth/token/lookup/custom', `secret/data/${token}/${token}`])
     await expect(send(token, 'read', path)).rejects.toThrow('not-found');
@@ -234,6 +236,33 @@ test("a login uses its role and its secret ID, as the caller of the token's requ
     'login auth/approle/login',
     'read auth/token/lookup-self',
   ]);
+});
+
+test('old logins with deleted secret IDs merge into one use of their role', async () => {
+  await write('sys/auth/jobs', { type: 'approle' });
+  await write('auth/jobs/role/job');
+  const live = (await write('auth/jobs/role/job/secret-id')).data?.['secret_id_accessor'] as string;
+  const use = observe('jobs', 'auth/jobs/login');
+  const token = { ...use.token, loginRole: 'job' };
+  for (const [detail, days] of [
+    [live, 30],
+    ['older', 20],
+    ['old', 10],
+    ['recent', 1],
+  ] as const)
+    node.host.uses.record({ ...use, token, capability: 'login', detail, nowMs: use.nowMs - days * dayMs });
+  await flush();
+  await sweepUses();
+  const ages = (await listUses('jobs')).map((one) => [
+    one.credentialAccessor,
+    Math.round((use.nowMs - one.lastMs) / dayMs),
+  ]);
+  expect(Object.fromEntries(ages)).toEqual({ [live]: 30, '': 10, recent: 1 });
+});
+
+test('a failback does not list lost uses as lost writes', () => {
+  const transaction = { facts: usesScenarioFacts, expects: [], idempotency: undefined, restoredIndex: 0 };
+  expect(examineLostTransaction(node.host, transaction)).toEqual([]);
 });
 
 test("a flood of paths merges into its folder, outside the namespace's storage quota", async () => {

@@ -30,12 +30,14 @@ export const useRetentionMs: number = 400 * 86_400_000;
 export const crowdedUseRetentionMs: number = 100 * 86_400_000;
 /** Fraction of a share above which that shorter retention applies. It makes room before uses are merged. */
 export const sweptShareFraction = 0.8;
+/** How long a login names a secret ID that no longer exists. A pipeline may create one for each job. */
+export const deletedSecretIdRetentionMs: number = 7 * 86_400_000;
 
 /** Units of recent uses that a thread remembers: those of 10,000 workloads with ten paths each, in about 30 MB. */
 export const recentUseUnitsMax = 150_000;
 /** Units of the uses that wait in one thread. A tenant may hold as many as are still free. */
 export const queuedUseUnitsMax = 100_000;
-/** Units in one transaction, and keys in one page. Applying them takes about 20 ms. */
+/** Units in one transaction, and keys in one page. Applying them takes some tens of milliseconds. */
 export const useBatchUnitsMax = 200;
 /** Maximum number of tenants with unsaved gaps in one thread. The gaps of further tenants concern all namespaces. */
 export const unsavedGapTenantsMax = 1_000;

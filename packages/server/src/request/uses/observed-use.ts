@@ -57,11 +57,8 @@ export function toStoredUse(host: Pick<StateReader, 'state' | 'time'>, observed:
   };
   // The name of an existing KV secret is stored in any case.
   if (use.revision !== undefined || capability === 'login') return use;
-  for (const pattern of unrecordedNames) {
-    const folder = pattern.exec(path)?.[0];
-    if (folder !== undefined) return mergeUse(use, folder.slice(start));
-  }
-  return use;
+  const kept = unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
+  return kept === path ? use : mergeUse(use, kept.slice(start));
 }
 
 /** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */

@@ -3,10 +3,11 @@ import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
 import { createGap } from '../../../apply/uses/coverage.ts';
 import { toUsesFactRecord } from '../../../apply/uses/engine.ts';
-import type { UseLimits, UsesFact } from '../../../apply/uses/facts.generated.ts';
-import { allTenants, tenantGapsPrefix, usePrefix } from '../../../apply/uses/keys.ts';
+import type { CallerUses, UseLimits, UsesFact } from '../../../apply/uses/facts.generated.ts';
+import { allTenants, parseCallerId, tenantGapsPrefix, usePrefix } from '../../../apply/uses/keys.ts';
 import {
   crowdedUseRetentionMs,
+  deletedSecretIdRetentionMs,
   sweptShareFraction,
   useResolutionMs,
   useBatchUnitsMax,
@@ -14,11 +15,13 @@ import {
   useRetentionMs,
   useSweepIntervalMs,
 } from '../../../apply/uses/limits.ts';
-import { getShareFraction } from '../../../apply/uses/records.ts';
+import { getShareFraction, readStoredCaller, readStoredUse } from '../../../apply/uses/records.ts';
 import type { LogWriter } from '../../../request/host-interfaces.ts';
 import { findScope, findTenantId, getTenantId } from '../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
 import { getUsesState, readUse } from './read-uses.ts';
+import { appRoles } from '@lockstep/auth/approle/find-role';
+import { accessorIndexKey } from '@lockstep/auth/approle/keys';
 
 /** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
 export class UseSweeper {
@@ -56,11 +59,19 @@ export class UseSweeper {
     const stableMs = nowMs - sumTimeGaps(listTimeGaps(host.state(internalMountId), nowMs));
     const state = getUsesState(host);
     const shortened = new Set<string>();
-    const keys = page.filter((key) => state.version(key) > 0 && this.#isObsolete(key, stableMs, shortened));
+    const obsolete = new Set(
+      page.filter((key) => state.version(key) > 0 && this.#isObsolete(key, stableMs, shortened)),
+    );
+    const logins = page.filter((key) => !obsolete.has(key) && isLoginWithDeletedSecretId(host, key, stableMs));
+    const keys = [...obsolete, ...logins];
     if (keys.length === 0) return;
     const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
     const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
+    // The logins replace at least as many records, so a full share must not refuse them.
+    const limits = { ...this.#limits, shareUnits: Number.MAX_SAFE_INTEGER };
+    if (logins.length > 0)
+      facts.push({ type: 'usesRecorded', callers: logins.flatMap((key) => omitAccessor(host, key)), limits });
     if (gaps.length > 0)
       facts.push({ type: 'coverageReported', ...describeHistory(host), progress: undefined, members: [], gaps });
     const expects = keys.map(
@@ -87,4 +98,25 @@ export class UseSweeper {
     shortened.add(tenant).add(getTenantId(use.scope));
     return true;
   }
+}
+
+function isLoginWithDeletedSecretId(host: LogWriter, key: string, stableMs: number): boolean {
+  const use = key.startsWith(usePrefix) ? readUse(host, key) : undefined;
+  if (use?.mount === undefined || use.credentialAccessor === '') return false;
+  if (stableMs - use.lastMs < deletedSecretIdRetentionMs) return false;
+  const state = host.state(use.mount);
+  const role = appRoles.find(state, use.caller.role);
+  return role === undefined || state.get(accessorIndexKey(role.uid, use.credentialAccessor)) === undefined;
+}
+
+/** Returns the login at a key as a use of its role alone. */
+function omitAccessor(host: LogWriter, key: string): readonly CallerUses[] {
+  const state = getUsesState(host);
+  const [stored, use, owner] = [
+    readStoredUse(state, key),
+    readUse(host, key),
+    readStoredCaller(state, parseCallerId(key)),
+  ];
+  if (stored === undefined || use === undefined || owner === undefined) return [];
+  return [{ caller: use.caller, tenant: owner.tenant, uses: [{ ...stored, lastMs: use.lastMs, detail: '' }] }];
 }
