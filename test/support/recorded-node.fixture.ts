@@ -34,7 +34,7 @@ import { RestoreInstaller } from '@lockstep/server/features/snapshots/restore/re
 import { SealController } from '@lockstep/server/apply/seal-controller';
 import { version } from '@lockstep/server/version';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
-import { registerFeatures } from '@lockstep/server/node/register-features';
+import { type FeatureOptions, registerFeatures } from '@lockstep/server/node/register-features';
 import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { waitUntil } from './wait.ts';
@@ -111,9 +111,6 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   await sealController.autoUnseal(new AbortController().signal);
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
-  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
-  const plugins = { databasePlugins: [], pluginDirectory: undefined };
-  const checkSeals = defineRegionSealCheck({ memberQueries: new MemberQueries(rethrow), consensus, sealController });
   const host = new Host({
     state,
     scheduler: new TurnScheduler(),
@@ -125,18 +122,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     environment: {},
     random: randomBytes,
     clusterId: options.clusterId,
-    features: (created) => {
-      const flushMembers = createUseFlush(created, consensus);
-      const features = registerFeatures(created, {
-        consensus,
-        auditRoutes,
-        plugins,
-        members,
-        checkSeals,
-        flushMembers,
-      });
-      return { ...features, mounts: [...features.mounts, ...(options.mounts?.(created) ?? [])] };
-    },
+    features: (created) => createFeatures(created, options, { consensus, sealController, auditRoutes }),
     loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),
     logFault: rethrow,
   });
@@ -161,6 +147,23 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
       await Promise.all([audit.close(), offload.close()]);
     },
   };
+}
+
+function createFeatures(
+  host: Host,
+  options: RecordReplayNodeOptions,
+  {
+    consensus,
+    sealController,
+    auditRoutes,
+  }: Pick<RecordReplayNode, 'consensus' | 'sealController'> & Pick<FeatureOptions, 'auditRoutes'>,
+): Host['features'] {
+  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
+  const plugins = { databasePlugins: [], pluginDirectory: undefined };
+  const checkSeals = defineRegionSealCheck({ memberQueries: new MemberQueries(rethrow), consensus, sealController });
+  const flushMembers = createUseFlush(host, consensus);
+  const features = registerFeatures(host, { consensus, auditRoutes, plugins, members, checkSeals, flushMembers });
+  return { ...features, mounts: [...features.mounts, ...(options.mounts?.(host) ?? [])] };
 }
 
 /** Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes. */

@@ -358,7 +358,9 @@ describe('a role', () => {
     const grant = await mount.logIn('login', { role_id: 'web-id', secret_id: id });
     for (let i = 0; i < 100; i++) await generateSecretId(mount);
     const held = { payload: grant.payload, issuedMs: mount.call().now, expiresMs: 0, incrementSeconds: 0 };
-    expect((await approle.renew?.(mount.call(), held))?.login).toEqual(grant);
+    // A renewal presents no secret ID.
+    const renewed = { ...grant, provenance: undefined, credentialAccessor: undefined };
+    expect((await approle.renew?.(mount.call(), held))?.login).toEqual(renewed);
 
     await mount.request('delete', 'role/Web');
     await mount.write('role/web', { role_id: 'web-id' });
