@@ -39,6 +39,11 @@ export interface TypedMethods {
   readonly spiffe: SpiffeService;
   /** Issues OpenSSH certificates, which are not stored. `mount` is the engine's mount path and defaults to "ssh". */
   readonly ssh: SshService;
+  /**
+   * Reports who has access and who uses it. Without sudo, a report has only the paths and principals that the client
+   * can read.
+   */
+  readonly access: AccessService;
   /** Manages the members of the cluster. */
   readonly cluster: ClusterService;
   /** Streams changes as they are applied. */
@@ -321,6 +326,23 @@ export interface SshService {
   readonly listRoles: (request?: SshListRolesRequest, options?: CallOptions) => Promise<Outcome<SshListRolesResponse>>;
   /** Deletes a role. */
   readonly deleteRole: (request: SshDeleteRoleRequest, options?: CallOptions) => Promise<Outcome<SshDeleteRoleResponse>>;
+}
+
+/**
+ * Reports who has access and who uses it. Without sudo, a report has only the paths and principals that the client can
+ * read.
+ */
+export interface AccessService {
+  /** Reports who can use a path, and who did. */
+  readonly reportPath: (request: AccessReportPathRequest, options?: CallOptions) => Promise<Outcome<AccessReportPathResponse>>;
+  /** Reports what a principal can do, has done and holds. */
+  readonly reportPrincipal: (request: AccessReportPrincipalRequest, options?: CallOptions) => Promise<Outcome<AccessReportPrincipalResponse>>;
+  /** Reports the objects without a recorded use, and the references to missing policies. */
+  readonly reportUnused: (request?: AccessReportUnusedRequest, options?: CallOptions) => Promise<Outcome<AccessReportUnusedResponse>>;
+  /** Proposes a policy without its unused grants. Requires sudo. */
+  readonly reportTightenedPolicy: (request: AccessReportTightenedPolicyRequest, options?: CallOptions) => Promise<Outcome<AccessReportTightenedPolicyResponse>>;
+  /** Reports the callers that a list of changes would deny, without making the changes. */
+  readonly reportImpact: (request?: AccessReportImpactRequest, options?: CallOptions) => Promise<Outcome<AccessReportImpactResponse>>;
 }
 
 /** Manages the members of the cluster. */
@@ -2516,6 +2538,99 @@ export interface SshDeleteRoleRequest {
 
 export interface SshDeleteRoleResponse {
   readonly warnings: readonly string[];
+}
+
+export interface AccessReportPathRequest {
+  /** An API path or folder. A KV path may omit data/. */
+  readonly path: string;
+  /** The length of the period. Defaults to the whole record. */
+  readonly since?: string | undefined;
+  /** The number of items to skip in each list. */
+  readonly offset?: number | undefined;
+  /** The maximum number of items in each list. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface AccessReportPathResponse {
+  /** The data of the HTTP response. */
+  readonly report: JsonObject;
+}
+
+export interface AccessReportPrincipalRequest {
+  /** The name, ID or API path of a principal, or one of its credentials. */
+  readonly name: string;
+  /** Finds only an entity, group, role, policy, token or secret-id. */
+  readonly kind?: string | undefined;
+  /** The length of the period. Defaults to the whole record. */
+  readonly since?: string | undefined;
+  /** The number of items to skip in each list. */
+  readonly offset?: number | undefined;
+  /** The maximum number of items in each list. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface AccessReportPrincipalResponse {
+  /** The data of the HTTP response. */
+  readonly report: JsonObject;
+}
+
+export interface AccessReportUnusedRequest {
+  /** Fills only one list: secret, role, engine-role, secret-id, policy, entity or missing-policy. */
+  readonly kind?: string | undefined;
+  /** The length of the period. Defaults to the whole record. */
+  readonly since?: string | undefined;
+  /** The number of items to skip in each list. */
+  readonly offset?: number | undefined;
+  /** The maximum number of items in each list. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface AccessReportUnusedResponse {
+  /** The data of the HTTP response. */
+  readonly report: JsonObject;
+}
+
+export interface AccessReportTightenedPolicyRequest {
+  /** The name of the policy. */
+  readonly policy: string;
+  /** The length of the period. Defaults to the whole record. */
+  readonly since?: string | undefined;
+  /** The number of items to skip in each list. */
+  readonly offset?: number | undefined;
+  /** The maximum number of items in each list. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface AccessReportTightenedPolicyResponse {
+  /** The data of the HTTP response. */
+  readonly report: JsonObject;
+}
+
+export interface AccessReportImpactRequest {
+  /** The changes, in their order. */
+  readonly changes?: readonly ProposedChange[] | undefined;
+  /** The length of the period. Defaults to the whole record. */
+  readonly since?: string | undefined;
+  /** The number of items to skip in each list. */
+  readonly offset?: number | undefined;
+  /** The maximum number of items in each list. Defaults to 100. */
+  readonly limit?: number | undefined;
+}
+
+/** An API request that is evaluated and not executed. */
+export interface ProposedChange {
+  /** Either write or delete. */
+  readonly operation: string;
+  /** Relative to the namespace of the call. */
+  readonly namespace?: string | undefined;
+  readonly path: string;
+  /** The fields that change. A secret value may be null. */
+  readonly fields?: JsonObject | undefined;
+}
+
+export interface AccessReportImpactResponse {
+  /** The data of the HTTP response. */
+  readonly report: JsonObject;
 }
 
 export type ClusterMembersRequest = Record<string, never>;

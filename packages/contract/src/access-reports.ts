@@ -48,6 +48,8 @@ export type ObjectReference = {
   readonly kind: ObjectKind;
   readonly namespace: string;
   readonly name: string;
+  /** The login name or SPIFFE ID of an entity whose `name` is generated. Show it instead of `name`. */
+  readonly login_name?: string;
   /** For example `identity/entity/id/ID`, `auth/approle/role/web`, `sys/policies/acl/web` or `auth/token/accessors/ACCESSOR`. */
   readonly path: string;
 };
@@ -152,7 +154,7 @@ export type PrincipalRequest = ReportRequest & {
 
 /** A live credential. */
 export type ReportedHolding = {
-  readonly kind: 'token' | 'lease' | 'secret-id' | 'certificate';
+  readonly kind: 'token' | 'lease' | 'secret-id' | 'certificate' | 'acme-account';
   readonly namespace: string;
   /** The path that issued it. */
   readonly path: string;
@@ -161,6 +163,8 @@ export type ReportedHolding = {
   /** A display name, database user name or common name. May be empty. */
   readonly name: string;
   readonly expires: string | null;
+  /** True if the principal issued it, or its origin, for someone else: as a secret ID, an orphan token or a certificate. */
+  readonly handed_over?: boolean;
 };
 
 /** What a principal can do, has done and holds. */
@@ -205,7 +209,7 @@ export type UnusedObject = {
   /**
    * - `unused`: the record covers the whole period.
    * - `not-recorded`: the period has a gap.
-   * - `possibly-used`: a merged path covers the object.
+   * - `possibly-used`: a merged path covers the object, some of its uses are not recorded, or only `plan` may have read it.
    * - `new`: the object was created during the period.
    */
   readonly status: 'unused' | 'not-recorded' | 'possibly-used' | 'new';
@@ -220,7 +224,7 @@ export type UnusedReport = Report & {
   readonly missing_policies: Page<{ readonly policy: string; readonly named_by: ObjectReference }>;
 };
 
-/** `GET sys/access/tighten`. A period that is longer than the record is an error. */
+/** `GET sys/access/tighten`, which needs `sudo`. A period that is longer than the record is an error. */
 export type TightenRequest = ReportRequest & { readonly policy: string };
 
 export type TightenedRule = {

@@ -7,7 +7,7 @@ export function formatRuleAsHcl(
   {
     capabilities,
     constraints,
-  }: { readonly capabilities: readonly Capability[]; readonly constraints: RuleConstraints | undefined },
+  }: { readonly capabilities: readonly (Capability | 'deny')[]; readonly constraints: RuleConstraints | undefined },
 ): string {
   const lines = [
     `capabilities = ${formatList(capabilities)}`,

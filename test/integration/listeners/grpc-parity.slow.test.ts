@@ -193,6 +193,7 @@ describe('protos and routes', () => {
       method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
     const exceptions = rpcs.filter((rpc) => isMarked(rpc) !== ['read', 'list', 'scan'].includes(rpc.route.operation));
     expect(exceptions.map(({ name }) => name).toSorted()).toEqual([
+      ...['ReportImpact', 'ReportPrincipal'].map((name) => `AccessService.${name}`),
       // This RPC maps to a read route but has a side effect: it creates a database user.
       'DatabaseService.GetCredentials',
       'LeaseService.LookupLease',

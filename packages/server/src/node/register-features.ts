@@ -30,6 +30,7 @@ import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';
+import { createAccessReportRoutes } from '../features/access/reports/routes.ts';
 import { capabilityRoutes } from '../features/capabilities/capability-routes.ts';
 import type { Host } from '../request/host.ts';
 import type { LogWriter } from '../request/host-interfaces.ts';
@@ -60,6 +61,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   const forwarding = new ForwardingLimitersAndCaches(host, () => performance.now());
   const plugins = new PluginCatalog(options.plugins, () => host.state(clusterMounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
+  const reports = createAccessReportRoutes(host, options.flushMembers);
   const system = createSystemEngine(
     [...registeredEngines, host.tokenEngine],
     (call, mount) => waitForUnmount(host, call, mount),
@@ -68,6 +70,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   return {
     mounts: [
       { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
+      { path: 'sys/', id: internalMountId, engine: reports, isNamespaced: true },
       { path: 'sys/', id: mounts.lease, engine: leases },
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
       { path: 'sys/', id: mounts.system, engine: regionRoutes({ ...options.members, ...options }) },

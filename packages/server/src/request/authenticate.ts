@@ -159,12 +159,15 @@ function expectTokenValid(token: Token): readonly TransactionExpectation[] {
   return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
 }
 
+/** The state from which permissions are resolved, and the cache of their ACLs. */
+export type PermissionSource = Pick<TokenVerifier, 'state' | 'acls'>;
+
 /**
  * Resolves a token's permissions in `scope` from its policies and identity. Returns undefined if its entity is deleted or
  * disabled. Does not require that the token still exists.
  */
 export function resolvePermissions(
-  host: TokenVerifier,
+  host: PermissionSource,
   token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
   scope: Scope,
 ): Permissions | undefined {
@@ -192,7 +195,7 @@ export function resolvePermissions(
 }
 
 function buildGrant(
-  host: TokenVerifier,
+  host: PermissionSource,
   scope: Scope,
   named: readonly string[],
   owner: VersionedIdentity | undefined,
@@ -207,7 +210,7 @@ function buildGrant(
 
 /** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
 function resolveGroupGrants(
-  host: TokenVerifier,
+  host: PermissionSource,
   owner: VersionedIdentity,
   { home, scope }: { readonly home: Scope; readonly scope: Scope },
 ): readonly NamespaceGrant[] {
@@ -231,7 +234,7 @@ function resolveGroupGrants(
   });
 }
 
-function withOldEntity(host: StateReader, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
+function withOldEntity(host: PermissionSource, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
   const { byPath } = readMountTable(getRoutingState(host, rootScope.mounts));
   return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
@@ -239,7 +242,7 @@ function withOldEntity(host: StateReader, baseAcl: Acl, entity: SourceVaultToken
 
 /** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
 function readTokenIdentity(
-  host: StateReader,
+  host: PermissionSource,
   scope: Scope,
   { entityId }: Pick<Token, 'entityId'>,
 ): VersionedIdentity | 'invalid-entity' | undefined {
@@ -277,7 +280,7 @@ export function readIdentity(
   );
 }
 
-function readVersions(host: StateReader, mount: MountId, keys: readonly string[]): readonly number[] {
+function readVersions(host: PermissionSource, mount: MountId, keys: readonly string[]): readonly number[] {
   const state = host.state(mount);
   return keys.map((key) => state.version(key));
 }

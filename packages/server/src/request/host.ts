@@ -138,7 +138,7 @@ export class Host implements Authorizer, EngineRunner {
   }
 
   /** Runs shared work, such as the Raft loop, so that its reads are not attributed to the request that woke it. */
-  #withoutTracking<T>(work: () => T): T {
+  withoutTracking<T>(work: () => T): T {
     return this.#tracking.getStore() === undefined ? work() : this.#tracking.run(undefined, work);
   }
 
@@ -165,7 +165,7 @@ export class Host implements Authorizer, EngineRunner {
   }
 
   async confirmRead(deadline: number): Promise<TimeMs> {
-    const logTimeMs = await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+    const logTimeMs = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
     this.#logTimeBaseMs = logTimeMs - performance.now();
     return TimeMs(logTimeMs - this.time.offsetMs);
   }
@@ -180,11 +180,11 @@ export class Host implements Authorizer, EngineRunner {
     deadline: number,
     requestOptions: { readonly allowedWhenDiskFull: boolean },
   ): Promise<WriteOutcome> {
-    return this.#withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
+    return this.withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
   waitForStandby(timeoutMs: number): Promise<readonly string[]> {
-    return this.#withoutTracking(() => this.#options.replicatedLog.waitForStandby(timeoutMs));
+    return this.withoutTracking(() => this.#options.replicatedLog.waitForStandby(timeoutMs));
   }
 
   async recordFacts(

@@ -97,7 +97,8 @@ export function listGrantSources({ kind: engineKind, routes }: Engine): readonly
   });
 }
 
-async function* iterateNames(call: Call, list: EngineRoute | undefined): AsyncGenerator<string> {
+/** Yields the names of a list route, page by page. */
+export async function* iterateNames(call: Call, list: EngineRoute | undefined): AsyncGenerator<string> {
   if (list === undefined) return yield '';
   let names: readonly string[] = [];
   do {
@@ -129,7 +130,7 @@ async function readGrant(call: Call, source: GrantSource, name: string): Promise
 }
 
 /** Runs a read or list route. Returns undefined if it finds nothing. */
-async function readData(call: Call, route: EngineRoute, input: JsonObject): Promise<JsonObject | undefined> {
+export async function readData(call: Call, route: EngineRoute, input: JsonObject): Promise<JsonObject | undefined> {
   try {
     const { reply } = await route.handle(call, parseFields(route.fields, input).values as never);
     return typeof reply === 'function' ? undefined : reply.data;

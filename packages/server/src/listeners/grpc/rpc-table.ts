@@ -104,6 +104,13 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     ListPolicies: { operation: 'list', path: 'sys/policies/acl' },
     DeletePolicy: { operation: 'delete', path: 'sys/policies/acl/{name*}' },
   },
+  'lockstep.sys.v1.AccessService': {
+    ReportPath: { operation: 'read', path: 'sys/access/path', dataField: 'report' },
+    ReportPrincipal: { operation: 'write', path: 'sys/access/principal', dataField: 'report' },
+    ReportUnused: { operation: 'read', path: 'sys/access/unused', dataField: 'report' },
+    ReportTightenedPolicy: { operation: 'read', path: 'sys/access/tighten', dataField: 'report' },
+    ReportImpact: { operation: 'write', path: 'sys/access/impact', dataField: 'report' },
+  },
   'lockstep.sys.v1.WrappingService': {
     Wrap: { operation: 'write', path: 'sys/wrapping/wrap', bodyField: 'data_json' },
     Unwrap: { operation: 'write', path: 'sys/wrapping/unwrap', dataField: 'data' },

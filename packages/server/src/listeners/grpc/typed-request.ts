@@ -55,7 +55,8 @@ export function isSent(field: DescField, value: unknown): boolean {
 
 function convertValue(field: DescField, value: unknown): unknown {
   if (field.fieldKind === 'map') return value;
-  if (field.message !== undefined && isObject(value)) return collectSentFields(field.message, value);
+  if (field.message !== undefined && isObject(value))
+    return parseJsonFields(collectSentFields(field.message, value)).data;
   const isBinary = field.scalar === ScalarType.BYTES && !field.name.endsWith(jsonSuffix);
   return isBinary && Buffer.isBuffer(value) ? value.toString('base64') : value;
 }

@@ -1,0 +1,234 @@
+import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identity';
+import type { ImpactedUse, ImpactReport } from '@lockstep/contract/access-reports';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { findMountById } from '@lockstep/engine-system/mount-table';
+import { type PermissionSource, readIdentity } from '../../../request/authenticate.ts';
+import { AclCache } from '../../../request/caller-acl.ts';
+import { resolveMount } from '../../../request/resolve-mount.ts';
+import { isWithin } from '../../../request/scope.ts';
+import { listDescendants, listRelatives, type ReportBody, type ReportContext } from './context.ts';
+import { findConsumedObject, findConsumedPrefix } from './engine-objects.ts';
+import { findLoss, type Loss } from './evaluate-use.ts';
+import { formatUse, isCallerVisible, isUseVisible } from './format-uses.ts';
+import { PageCollector } from './pages.ts';
+import {
+  type ChangeInput,
+  type Effect,
+  getRoleKey,
+  type Plan,
+  planChanges,
+  type RoleChange,
+} from './planned-changes.ts';
+import {
+  cacheAccess,
+  type Caller,
+  iterateCallers,
+  iterateCallerUses,
+  iteratePathUses,
+  type Use,
+} from './recorded-uses.ts';
+import { listLogins } from './references.ts';
+import { iterateTokens, listVariants, type Login, resolveAccess, type Subject } from './subjects.ts';
+
+/** The state after the changes up to and including `step`. */
+interface Stage extends PermissionSource {
+  readonly plan: Plan;
+  readonly step: number;
+}
+
+type Verdict = Pick<ImpactedUse, 'outcome' | 'reason'>;
+type Finding = Verdict & { readonly use: Use; readonly hasTokens: boolean };
+
+const outcomes: readonly Verdict['outcome'][] = ['denied', 'denied-at-next-login', 'may-be-denied'];
+
+/** Reports the recorded uses that work now, and would or might fail after the changes. */
+export async function reportImpact(
+  context: ReportContext,
+  changes: readonly ChangeInput[],
+): Promise<ReportBody<ImpactReport>> {
+  const plan = await planChanges(context, changes);
+  const acls = new AclCache();
+  const getStage = (step: number): Stage => ({ plan, step, acls, state: (mount) => plan.overlay.read(mount, step) });
+  const last = getStage(changes.length - 1);
+  const found = new PageCollector<Finding>(
+    context.range,
+    ({ outcome, use }) => outcomes.indexOf(outcome) * 2 ** 48 - use.lastMs,
+  );
+  const callerIds = new Set<string>();
+  const mayHaveTokens = createTokenTest(context);
+  for await (const caller of iterateAffectedCallers(context, last)) {
+    const hasTokens = await mayHaveTokens(caller);
+    const judge = createJudge(context, last, caller, hasTokens);
+    for await (const use of iterateCallerUses(context, caller)) {
+      const verdict = judge(use);
+      if (verdict === undefined || !isUseVisible(context, use)) continue;
+      found.add({ ...verdict, use, hasTokens });
+      callerIds.add(caller.id);
+    }
+  }
+  const { items, total } = found.toPage();
+  const impacted = await mapYielding(items, async ({ use, hasTokens, outcome, reason }) => {
+    // Bisects for a change before which the outcome is another.
+    let [low, high] = [0, last.step];
+    while (low < high) {
+      await context.pace();
+      const middle = (low + high) >> 1;
+      if (createJudge(context, getStage(middle), use.caller, hasTokens)(use)?.outcome === outcome) high = middle;
+      else low = middle + 1;
+    }
+    return { ...formatUse(context, use), outcome, reason, change: high };
+  });
+  return { impacted: { items: impacted, total }, caller_count: callerIds.size, unevaluated: plan.unevaluated };
+}
+
+/** Skips the callers whose paths, login and permissions depend on nothing that changes, without reading their uses. */
+async function* iterateAffectedCallers(context: ReportContext, stage: Stage): AsyncGenerator<Caller> {
+  const { overlay, scopes, paths, removed, logins, roleChanges } = stage.plan;
+  const seen = new Set<string>();
+  for (const { scope, path } of paths.values())
+    for (const level of path === '' ? [scope, ...(await listDescendants(context, scope))] : [scope])
+      for await (const { caller } of iteratePathUses(context, level, path)) {
+        if (!seen.has(caller.id) && isCallerVisible(context, caller)) yield caller;
+        seen.add(caller.id);
+      }
+  if (scopes.size + removed.size + roleChanges.size === 0) return;
+  for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
+    if (seen.has(caller.id) || !isCallerVisible(context, caller)) continue;
+    const { hits } = overlay;
+    for (const scope of scopes.values()) {
+      if (!isWithin(scope, caller.scope.id)) continue;
+      await context.pace();
+      for (const subject of listVariants(caller)) resolveAccess(stage, subject, scope);
+    }
+    const hasChangedLogin = listLoginKeys(caller).some((key) => logins.has(key) || roleChanges.has(key));
+    const hasOtherEntity = findNextEntityId(context, stage, caller) !== caller.entityId;
+    if (overlay.hits > hits || hasChangedLogin || hasOtherEntity || listLostMounts(context, stage, caller).length > 0)
+      yield caller;
+  }
+}
+
+/**
+ * Returns a test for whether tokens with a caller's recorded policies can still exist. After its role has changed, the old
+ * policies matter only until those tokens end.
+ */
+function createTokenTest(context: ReportContext): (caller: Caller) => Promise<boolean> {
+  const [scanned, live] = [new Set<string>(), new Set<string>()];
+  const isStale = (one: Subject & Login): boolean => one.isRoleDeleted || listVariants(one).length > 1;
+  const identify = (one: Subject & Login): string => [one.loginMount, one.entityId, ...one.policies].join();
+  return async (caller) => {
+    const { role, scope, loginMount } = caller;
+    const mount = findMountById(context.host.state(scope.mounts.system), loginMount);
+    if (loginMount !== '' && mount === undefined) return false;
+    const types = [role?.data['token_type'], mount?.view.tokenKind];
+    if (!isStale(caller) || types.includes('batch') || types.includes('default-batch')) return true;
+    if (!scanned.has(scope.id))
+      for await (const token of iterateTokens(context, scope)) if (isStale(token)) live.add(identify(token));
+    scanned.add(scope.id);
+    return live.has(identify(caller));
+  };
+}
+
+/** Returns a function that finds the worst outcome for each use of a caller. */
+function createJudge(
+  context: ReportContext,
+  stage: Stage,
+  caller: Caller,
+  hasTokens: boolean,
+): (use: Use) => Verdict | undefined {
+  const compare = (before: Subject, after: Subject): ((use: Use) => Loss | undefined) => {
+    const [had, has] = [cacheAccess(context.current, before), cacheAccess(stage, after)];
+    return (use) => findLoss(context, use, had(use), has(use));
+  };
+  const current = { ...caller, policies: caller.nextPolicies ?? caller.policies };
+  const isSame = (other: Subject): boolean =>
+    other.entityId === caller.entityId && other.policies.join() === caller.policies.join();
+  const withTokens = hasTokens ? compare(caller, caller) : undefined;
+  const afterLogin = (caller.isRoleDeleted ? [] : listNextSubjects(context, stage, current))
+    .filter((next) => !isSame(next) || !isSame(current))
+    .map((next) => compare(current, next));
+  const isApplied = (effect: Effect | undefined): effect is Effect =>
+    effect !== undefined && effect.change <= stage.step;
+  const lostMounts = listLostMounts(context, stage, caller);
+  const loginEffects = listLoginKeys(caller)
+    .map((key) => stage.plan.logins.get(key))
+    .filter(isApplied);
+  const nextOutcome = caller.nextPolicies === undefined ? 'may-be-denied' : 'denied-at-next-login';
+  return (use) => {
+    if (!hasTokens && caller.isRoleDeleted) return undefined;
+    const effects = [...lostMounts, ...listPathEffects(context, stage.plan, use)].filter(isApplied);
+    return [
+      ...toVerdicts([...effects, withTokens?.(use)], 'denied'),
+      ...toVerdicts(loginEffects, 'denied-at-next-login'),
+      ...toVerdicts(
+        afterLogin.map((find) => find(use)),
+        nextOutcome,
+      ),
+    ].sort((a, b) => outcomes.indexOf(a.outcome) - outcomes.indexOf(b.outcome))[0];
+  };
+}
+
+function toVerdicts(losses: readonly (Loss | undefined)[], ifCertain: Verdict['outcome']): readonly Verdict[] {
+  return losses
+    .filter((loss) => loss !== undefined)
+    .map(({ isCertain, reason }) => ({ outcome: isCertain ? ifCertain : 'may-be-denied', reason }));
+}
+
+function listPathEffects(
+  { host }: ReportContext,
+  { removed, objects }: Plan,
+  use: Use,
+): readonly (Effect | undefined)[] {
+  if (removed.size + objects.size === 0) return [];
+  const { scope, path, capability, isMerged, isMissing } = use;
+  const mount = resolveMount(host, scope, 'read', path);
+  const object = isMissing ? undefined : (isMerged ? findConsumedPrefix : findConsumedObject)(mount, capability);
+  const containers = [...scope.ancestors, scope.id, mount?.view.id ?? ''];
+  return [
+    ...containers.map((id) => removed.get(id)),
+    object === undefined ? undefined : objects.get(scope.path + object),
+  ];
+}
+
+/** Deleting an auth mount revokes its tokens with their children, and ends the memberships in its external groups. */
+function listLostMounts(context: ReportContext, { plan: { removed } }: Stage, caller: Caller): readonly Effect[] {
+  if (removed.size === 0) return [];
+  const own = removed.get(caller.loginMount);
+  if (own !== undefined) return [own];
+  const identity = readIdentity(context.host, caller.scope, caller.entityId);
+  if (caller.loginMount !== '' && identity?.groups.some(({ isExternal }) => isExternal) !== true) return [];
+  return listLogins(context, caller.scope, identity?.entity)
+    .flatMap(({ mountId }) => removed.get(mountId) ?? [])
+    .map((effect) => ({ ...effect, isCertain: false }));
+}
+
+function listLoginKeys({ scope, role, loginMount }: Caller): readonly string[] {
+  return role === undefined ? [loginMount] : [getRoleKey(scope, role.path), loginMount];
+}
+
+/** Lists what a caller can be after its next login. A change of a directory's group may or may not apply to it. */
+function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller): readonly Subject[] {
+  const list = (key: string): readonly RoleChange[] =>
+    stage.plan.roleChanges.get(key)?.filter(({ change }) => change <= stage.step) ?? [];
+  const policies = new Set(caller.policies);
+  for (const { added, removed } of caller.role === undefined ? [] : list(getRoleKey(caller.scope, caller.role.path))) {
+    for (const name of removed) policies.delete(name);
+    for (const name of added) policies.add(name);
+  }
+  const shared = list(caller.loginMount);
+  for (const name of shared.flatMap(({ removed }) => removed)) policies.delete(name);
+  const next = {
+    scope: caller.scope,
+    entityId: findNextEntityId(context, stage, caller),
+    policies: [...policies].sort(),
+  };
+  const added = shared.flatMap((change) => change.added);
+  return added.length === 0 ? [next] : [next, { ...next, policies: [...policies, ...added] }];
+}
+
+/** A login whose alias is gone gets a new entity, which like the empty ID has no policies or groups. */
+function findNextEntityId(context: ReportContext, stage: Stage, { scope, entityId, loginMount }: Caller): string {
+  const [before, after] = [context.host.state(scope.mounts.identity), stage.state(scope.mounts.identity)];
+  if (before === after) return entityId;
+  const login = listLogins(context, scope, readEntity(before, entityId)).find(({ mountId }) => mountId === loginMount);
+  return login === undefined ? entityId : (findAliasByName(after, login.alias)?.ownerId ?? '');
+}

@@ -1,0 +1,17 @@
+/** Default and maximum number of items in one page of each list. A full page takes about a megabyte. */
+export const pageItemsDefault = 100;
+export const pageItemsMax = 1_000;
+/** Maximum offset of a page. A sorted list keeps the items before its page in memory. */
+export const pageOffsetMax = 200_000;
+/** Maximum number of rules that explain one principal's access to a path. */
+export const rulesPerGrantMax = 10;
+/** Maximum number of gaps that a report lists. It counts the rest. */
+export const gapsPerReportMax = 100;
+/** Maximum number of changes that are evaluated together. */
+export const changesPerReportMax = 5_000;
+/** Maximum number of exact paths that replace a wildcard. More would be harder to review than the wildcard. */
+export const pathsPerNarrowedRuleMax = 20;
+/** Maximum number of resolved routes that a report caches. */
+export const cachedTargetsMax = 20_000;
+/** Maximum number of principals that the error for an ambiguous name lists. */
+export const choicesPerErrorMax = 20;

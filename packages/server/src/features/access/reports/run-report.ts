@@ -1,0 +1,95 @@
+import type { Evidence, Report } from '@lockstep/contract/access-reports';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import type { JsonObject } from '@lockstep/contract/json';
+import { withoutWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { requestDeadlineMs } from '../../../limits.ts';
+import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
+import { AclCache } from '../../../request/caller-acl.ts';
+import type { Host } from '../../../request/host.ts';
+import { getCallScope, getTenantId } from '../../../request/scope.ts';
+import type { TenantQueryQueues } from '../../cluster/query-queue.ts';
+import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
+import { formatTime, type ReportContext } from './context.ts';
+import { gapsPerReportMax } from './limits.ts';
+import type { PageRange } from './pages.ts';
+import { Visibility } from './visibility.ts';
+
+export interface ReportDependencies {
+  readonly host: Host;
+  readonly flushMembers: FlushMembers;
+  readonly queues: TenantQueryQueues;
+}
+
+interface ReportJob {
+  /** The route's path, on which the client may have `sudo`. */
+  readonly path: string;
+  /** `since` is in seconds. 0 selects the whole record. */
+  readonly fields: PageRange & { readonly since: number };
+  readonly build: (context: ReportContext) => Promise<JsonObject>;
+}
+
+/**
+ * Builds a report in its tenant's turn, and adds the evidence. A report records nothing, so its reads are not tracked. The
+ * request's deadline bounds its work instead of the work budget, which is meant for the work that an input causes.
+ */
+export function runReport(dependencies: ReportDependencies, call: Call, job: ReportJob): Promise<Report> {
+  requireFactVersion(call, 7, 'an access report');
+  return dependencies.host.withoutTracking(() => withoutWorkBudget(() => buildInTurn(dependencies, call, job)));
+}
+
+async function buildInTurn(
+  { host, flushMembers, queues }: ReportDependencies,
+  call: Call,
+  { path, fields, build }: ReportJob,
+): Promise<Report> {
+  const scope = getCallScope(call);
+  const pace = createPacer(call.signal);
+  const flush = await flushMembers();
+  const record = readEvidence(host, scope, flush, { withDescendants: true });
+  const startMs = fields.since === 0 ? record.startMs : Math.max(0, flush.nowMs - fields.since * 1_000);
+  const evidence = formatEvidence(record, startMs, flush.nowMs);
+  const visibility = new Visibility(host, call, path);
+  const { restriction } = visibility;
+  const notes = new Set(restriction === undefined ? [] : [restriction]);
+  const current = { state: host.state.bind(host), acls: new AclCache() };
+  const context = { host, call, scope, current, visibility, range: fields, startMs, evidence, notes, pace };
+  const body = await queues.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
+  return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
+}
+
+function createPacer(signal: AbortSignal): () => Promise<void> {
+  const pacer = { yieldedAtMs: performance.now() };
+  const deadline = pacer.yieldedAtMs + requestDeadlineMs;
+  return () => {
+    if (signal.aborted) throw createClientDisconnectedError();
+    if (pacer.yieldedAtMs > deadline)
+      throw new LockstepError(
+        'deadline-exceeded',
+        'the report did not finish in time; try a smaller namespace or a less busy node',
+      );
+    return yieldIfTimeSliceElapsed(pacer);
+  };
+}
+
+function formatEvidence(record: UseEvidence, startMs: number, endMs: number): Evidence {
+  const gaps = [
+    { fromMs: startMs, toMs: record.startMs, reason: 'before-record' },
+    ...record.gaps.filter(({ toMs }) => toMs > record.startMs),
+  ].filter(({ toMs }) => toMs > startMs);
+  return {
+    period_start: formatTime(startMs),
+    period_end: formatTime(endMs),
+    record_start: formatTime(record.startMs),
+    gaps: gaps
+      .slice(-gapsPerReportMax)
+      .map(({ fromMs, toMs, reason }) => ({
+        start: formatTime(Math.max(fromMs, startMs)),
+        end: formatTime(toMs),
+        reason,
+      })),
+    gap_count: gaps.length,
+    is_complete: gaps.length === 0,
+  };
+}

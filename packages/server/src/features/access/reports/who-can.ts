@@ -1,0 +1,165 @@
+import type { AccessCondition, Page, PathGrant, ReportedRule } from '@lockstep/contract/access-reports';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import {
+  buildSamplePath,
+  canPatternsOverlap,
+  fitTemplateToPath,
+  getTemplateBound,
+} from '@lockstep/policy/pattern-overlap';
+import { type AclRequestPath, getEffectiveCapabilities } from '@lockstep/policy/policy-path';
+import { readPolicy } from '@lockstep/policy/read-policy';
+import { canMatchUnderPrefix, comparePatterns, matchesPath, parsePathPattern } from '@lockstep/policy/rule';
+import type { Permissions } from '@lockstep/policy/rule';
+import type { Scope } from '../../../request/scope.ts';
+import type { ReportContext } from './context.ts';
+import {
+  getLayerPrefix,
+  listEffectiveRules,
+  listRulesBelow,
+  listSourceRules,
+  type SourceRule,
+} from './evaluate-use.ts';
+import { iterateHolders, type VisibleHolder } from './holders.ts';
+import { rulesPerGrantMax } from './limits.ts';
+import { PageCollector } from './pages.ts';
+import { type Assignment, listAssignments } from './references.ts';
+import { type Access, resolveAccess } from './subjects.ts';
+
+/** Lists the principals that can use a path, or any path below it if it ends in a slash. */
+export async function findWhoCan(
+  context: ReportContext,
+  scope: Scope,
+  target: AclRequestPath,
+): Promise<Page<PathGrant>> {
+  const found = new PageCollector<() => PathGrant>(context.range);
+  const isRelevant = (home: Scope, name: string): boolean => {
+    const policy = readPolicy(context.host.state(home.mounts.policy), name);
+    if (policy === undefined) return false;
+    const wanted = parsePathPattern(
+      `${scope.path.slice(home.path.length)}${target.path}${isFolder(target) ? '*' : ''}`,
+    );
+    const patterns = [...policy.rules.map(({ pattern }) => pattern), ...policy.templates.map(getTemplateBound)];
+    return policy.isRoot || patterns.some((pattern) => canPatternsOverlap(pattern, wanted));
+  };
+  for await (const holder of iterateHolders(context, { scope, isRelevant })) {
+    const { capabilities } = evaluate(context, holder, target);
+    if (capabilities.length === 0 || isCoveredByBaseline(context, holder, target, capabilities)) continue;
+    found.add(() => explain(context, holder, target));
+  }
+  const { items, total } = found.toPage();
+  return { items: await mapYielding(items, (format) => format()), total };
+}
+
+const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
+
+/** A login that has a rule of its own is always listed, because removing the entity's grant would leave that one. */
+function isCoveredByBaseline(
+  context: ReportContext,
+  holder: VisibleHolder,
+  target: AclRequestPath,
+  capabilities: readonly string[],
+): boolean {
+  const { baseline } = holder;
+  const access = baseline && resolveAccess(context.current, baseline, holder.access.scope);
+  if (baseline === undefined || access === undefined) return false;
+  const covered = evaluate(context, { ...holder, access }, target).capabilities;
+  if (holder.principal.kind !== 'entity') return capabilities.every((name) => covered.includes(name));
+  if (covered.join() !== capabilities.join()) return false;
+  const sources = listSources(context, holder.access, evaluate(context, holder, target).paths);
+  return !sources.some(({ scope, policy }) => scope.id === baseline.scope.id && holder.tokenPolicies.includes(policy));
+}
+
+interface Evaluation {
+  readonly capabilities: readonly string[];
+  /** The allowed path, or samples of the allowed paths in a folder. */
+  readonly paths: readonly AclRequestPath[];
+  /** The templates that would decide for some identity. */
+  readonly templates: readonly SourceRule[];
+}
+
+function evaluate(context: ReportContext, { access, principal }: VisibleHolder, target: AclRequestPath): Evaluation {
+  const allowed = (isFolder(target) ? listSamples(context, access, target.path) : [target])
+    .map((path) => ({ path, granted: getEffectiveCapabilities(access.acl, path) }))
+    .filter(({ granted }) => !granted.includes('deny'));
+  const hasIdentity = principal.kind !== 'role' && principal.kind !== 'group';
+  const templates = hasIdentity ? [] : listFittingTemplates(context, access, target);
+  const all = [
+    ...allowed.flatMap(({ granted }) => granted),
+    ...templates.flatMap(({ rule }) => [...rule.capabilities]),
+  ];
+  return { capabilities: [...new Set(all)].sort(), paths: allowed.map(({ path }) => path), templates };
+}
+
+function listSamples({ visibility }: ReportContext, access: Access, folder: string): readonly AclRequestPath[] {
+  const samples = access.grants.flatMap((layer) => {
+    const prefix = getLayerPrefix(access, layer);
+    const rules = listRulesBelow(access, layer, folder);
+    return rules.map(({ pattern }) => buildSamplePath(pattern, prefix + folder).slice(prefix.length));
+  });
+  return [folder, ...samples.filter((path) => visibility.showsPath(access.scope, path))].map((path) => ({ path }));
+}
+
+function listFittingTemplates({ host }: ReportContext, access: Access, target: AclRequestPath): readonly SourceRule[] {
+  return access.grants.flatMap(({ scope, acl, policies, lacksMfa }) => {
+    const path = getLayerPrefix(access, { scope }) + target.path;
+    const effective = acl.findEffectiveRule(path);
+    return (lacksMfa === true ? [] : policies).flatMap((policy) =>
+      (readPolicy(host.state(scope.mounts.policy), policy)?.templates ?? []).flatMap((template) => {
+        const pattern = fitTemplateToPath(template, path);
+        const isOverridden =
+          effective !== undefined && !template.allowsSlashes && comparePatterns(effective.pattern, pattern) > 0;
+        const fits = isFolder(target)
+          ? canMatchUnderPrefix(pattern, path)
+          : matchesPath(pattern, path) && !isOverridden;
+        return fits ? { scope, policy, text: template.text, rule: { ...template, pattern } } : [];
+      }),
+    );
+  });
+}
+
+function listSources(context: ReportContext, access: Access, paths: readonly AclRequestPath[]): readonly SourceRule[] {
+  return access.grants.flatMap((layer) => {
+    const merged = paths.flatMap((path) => listEffectiveRules(access, layer, path));
+    return listSourceRules(context, layer, merged);
+  });
+}
+
+function explain(context: ReportContext, holder: VisibleHolder, target: AclRequestPath): PathGrant {
+  const { capabilities, paths, templates } = evaluate(context, holder, target);
+  const sources = [...listSources(context, holder.access, paths), ...templates];
+  const assignments = listAssignments(context, holder);
+  const rules = sources
+    .slice(0, rulesPerGrantMax)
+    .flatMap((source) =>
+      assignments
+        .filter(({ scope, reported }) => scope.id === source.scope.id && reported.policy.name === source.policy)
+        .map((assignment) => formatRule(assignment, source.text, source.rule, templates.includes(source))),
+    );
+  const conditions = new Set<AccessCondition>(holder.conditions);
+  if (templates.length > 0) conditions.add('template');
+  if (sources.some(({ rule }) => rule.constraints !== undefined)) conditions.add('constraints');
+  if (rules.length > 0 && rules.every((rule) => rule.conditions.includes('external-group')))
+    conditions.add('external-group');
+  return {
+    principal: holder.principal,
+    capabilities,
+    conditions: [...conditions],
+    rules: [...assignments.flatMap(listRootRule), ...rules].slice(0, rulesPerGrantMax),
+  };
+}
+
+/** Returns a rule that stands for the `root` policy, which has none. Returns nothing for another policy. */
+export function listRootRule({ reported }: Assignment): readonly ReportedRule[] {
+  const isRoot = reported.policy.name === rootPolicyName;
+  return isRoot ? [{ ...reported, rule: '*', capabilities: ['root'], conditions: [] }] : [];
+}
+
+export function formatRule(assignment: Assignment, text: string, rule: Permissions, isTemplate: boolean): ReportedRule {
+  const conditions: AccessCondition[] = [];
+  if (isTemplate) conditions.push('template');
+  if (assignment.isExternal) conditions.push('external-group');
+  if (rule.constraints !== undefined) conditions.push('constraints');
+  const capabilities = rule.capabilities.size === 0 ? ['deny'] : [...rule.capabilities].sort();
+  return { ...assignment.reported, rule: text, capabilities, conditions };
+}

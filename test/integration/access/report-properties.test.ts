@@ -1,0 +1,3 @@
+import { defineReportProperties } from './report-properties.fixture.ts';
+
+defineReportProperties({ whoCan: 2, impact: 2, tighten: 2 });

@@ -1,0 +1,298 @@
+import type { ImpactReport, LookupReport, PathReport, PrincipalReport, ProposedChange, UnusedReport } from '@lockstep/contract/access-reports';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { NamespaceClient, rule, type Session } from './reports.fixture.ts';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
+
+let node: TestNode;
+const agent = new HttpClient();
+let root: NamespaceClient;
+let shop: NamespaceClient;
+let orders: Session;
+let alice: Session;
+
+beforeAll(async () => {
+  node = await startTestNode();
+  root = new NamespaceClient(node, { agent });
+  shop = await root.createChild('shop', 'prod/stripe', 'prod/old', 'home/alice');
+  await shop.writePolicy('prod', rule('kv/data/prod/*', 'read', 'delete'), rule('ssh/issue/*', 'update'));
+  await shop.writePolicy('home', rule('kv/data/home/{{identity.entity.name}}', 'read'));
+  await shop.write('sys/mounts/ssh', { type: 'ssh' });
+  await shop.write('ssh/config/ca', { generate_signing_key: true, key_type: 'ed25519' });
+  for (const name of ['used', 'idle'])
+    await shop.write(`ssh/roles/${name}`, { key_type: 'ca', allow_user_certificates: true, default_user: 'app', allowed_users: 'app' });
+  orders = await shop.addWorkload('orders', 'prod');
+  await shop.write('sys/auth/userpass', { type: 'userpass' });
+  await shop.write('auth/userpass/users/alice', { password: 'correct horse', token_policies: ['home'] });
+  alice = await shop.obtainToken('auth/userpass/login/alice', { password: 'correct horse' });
+  await shop.write(`identity/entity/id/${alice.entityId}`, { name: 'alice' });
+  const { id } = await shop.write('identity/group/name/oncall', { member_entity_ids: [alice.entityId] });
+  await shop.write('identity/group/name/sre', { member_group_ids: [id], policies: ['prod'] });
+  for (const { api } of [orders, alice]) await api.read('kv/data/prod/stripe');
+  await orders.api.write('ssh/issue/used', { key_type: 'ed25519' });
+});
+afterAll(async () => {
+  agent.destroy();
+  await node.close();
+});
+
+const listWhoCan = ({ can }: PathReport): readonly string[] =>
+  can.items.map(({ principal: { kind, name, login_name: login }, conditions }) => [kind, login ?? name, ...conditions].join(' ')).sort();
+const listImpacted = ({ impacted }: ImpactReport): readonly string[] =>
+  impacted.items.map((one) => `${one.change} ${one.outcome} ${one.caller.name} ${one.display_path}`).sort();
+const remove = (path: string): ProposedChange => ({ operation: 'delete', path });
+const write = (path: string, fields: Record<string, unknown>): ProposedChange => ({ operation: 'write', path, fields });
+const lookUp = <T = PrincipalReport>(name: string, api = shop): Promise<T> => api.write('sys/access/lookup', { name });
+
+describe('path', () => {
+  test.each(['shop/kv/prod/stripe', 'shop/kv/data/prod/stripe'])('reports who can read %s, and who did', async (path) => {
+    const report = await root.reportPath(path);
+    expect(report).toMatchObject({ namespace: 'shop/', path: 'kv/data/prod/stripe', target: 'secret', is_restricted: false });
+    expect(listWhoCan(report)).toEqual(['entity alice', 'entity orders login', 'group oncall', 'group sre', 'role orders', 'token root']);
+    expect(report.can.items.find(({ principal }) => principal.name === 'alice')?.rules).toMatchObject([
+      { rule: 'kv/data/prod/*', policy: { name: 'prod' }, groups: [{ name: 'oncall' }, { name: 'sre' }] },
+    ]);
+    expect(report.did.items.map((use) => `${use.caller.name} ${use.capability} ${use.address}`).sort()).toEqual([
+      'alice read 127.0.0.1',
+      'orders read 127.0.0.1',
+      'root create 127.0.0.1',
+    ]);
+    expect(JSON.stringify(report)).not.toContain('id-of-orders');
+  });
+
+  test('a template is conditional for a role, and exact for an entity', async () => {
+    expect(listWhoCan(await shop.reportPath('kv/home/alice'))).toEqual(['entity alice login', 'role alice template', 'token root']);
+    expect(listWhoCan(await shop.reportPath('kv/home/bob'))).toEqual(['role alice template', 'token root']);
+  });
+
+  test('distinguishes a folder, a missing object and a mistyped mount from an unused path', async () => {
+    const folder = await shop.reportPath('kv/prod');
+    expect(folder).toMatchObject({ target: 'folder', path: 'kv/data/prod/', can: { total: 6 }, did: { total: 4 } });
+    expect(await shop.reportPath('kv/prod/strpie')).toMatchObject({ target: 'missing-secret' });
+    expect((await shop.reportPath('ssh/issue/usde')).notes.join()).toContain('ssh/roles/usde does not exist');
+    for (const path of ['vk/prod/stripe', 'ssh/isue/used'])
+      expect((await shop.call('GET', `sys/access/path?path=${path}`)).status).toBe(404);
+  });
+
+  test('returns the rest of a list in pages', async () => {
+    const { items } = (await shop.reportPath('kv/prod/stripe')).can;
+    expect((await shop.reportPath('kv/prod/stripe&offset=2&limit=3')).can).toEqual({ items: items.slice(2, 5), total: 6 });
+  });
+
+  test('lists the readers of an older version, and the tokens that keep a policy that their role has lost', async () => {
+    const api = await root.createChild('rotation', 'key');
+    await api.writePolicy('key', rule('kv/data/key', 'read'));
+    const [fast, slow] = [await api.addWorkload('fast', 'key'), await api.addWorkload('slow', 'key')];
+    for (const reader of [fast, slow]) await reader.api.read('kv/data/key');
+    await api.write('kv/data/key', { data: { key: 'new' } });
+    await api.write('auth/approle/role/fast', { token_policies: ['key', 'other'] });
+    await (await api.logIn('fast')).api.read('kv/data/key');
+    await api.write('auth/approle/role/slow', { token_policies: [] });
+    const report = await api.reportPath('kv/key');
+    expect(report.current_version).toMatchObject({ version: 2, not_read_by: { items: [{ caller: { name: 'slow' } }] } });
+    expect(report.can.items.filter(({ conditions }) => conditions.includes('stale-token'))).toMatchObject([
+      { principal: { path: `auth/token/accessors/${slow.accessor}` } },
+    ]);
+  });
+});
+
+describe('principal', () => {
+  test('reports the groups, inherited policies, uses and credentials of a person', async () => {
+    const report = await lookUp('alice');
+    expect(report).toMatchObject({
+      logins: [{ auth_mount: 'auth/userpass/', name: 'alice' }],
+      groups: { items: [{ group: { name: 'oncall' } }, { group: { name: 'sre' }, through: [{ name: 'oncall' }] }] },
+      holds: { items: [{ kind: 'token', id: alice.accessor }] },
+    });
+    expect(report.policies.items.map(({ policy }) => policy.name).sort()).toEqual(['default', 'home', 'prod']);
+    expect(report.did.items.map(({ path }) => path).sort()).toEqual(['auth/userpass/login', 'kv/data/prod/stripe']);
+  });
+
+  test('leads from a credential to its holder, without logging the credential', async () => {
+    for (const name of [alice.token, alice.accessor, 'userpass/alice', 'identity/entity/name/alice'])
+      expect((await lookUp(name)).principal.name).toBe('alice');
+    expect(node.audited).not.toContain(alice.token);
+  });
+
+  test.each([
+    ['prod', ['alice', 'oncall', 'orders', 'orders', 'sre'], 3],
+    ['sre', ['alice', 'oncall'], 2],
+    ['auth/approle/role/orders', ['orders'], 3],
+  ])('lists the members and uses of %s', async (name, members, useCount) => {
+    const report = await lookUp(`shop/${name}`, root);
+    expect(report.members.items.map(({ principal }) => principal.login_name ?? principal.name).sort()).toEqual(members);
+    expect(report.did.total).toBe(useCount);
+  });
+
+  test('tells a path from a name, and refuses an unknown or ambiguous name', async () => {
+    for (const name of ['kv/prod/stripe', 'kv/none', 'kv']) expect((await lookUp<LookupReport>(name)).kind).toBe('path');
+    await expect(lookUp('nobody')).rejects.toThrow('404');
+    await shop.write('identity/group/name/home');
+    await expect(lookUp('home')).rejects.toThrow(/400.*identity\/group\/id\/.*sys\/policies\/acl\/home/);
+  });
+});
+
+describe('impact', () => {
+  const ofOrders = (outcome: string, ...more: string[]): string[] =>
+    [...more, 'kv/prod/stripe', 'ssh/issue/used'].map((path) => `0 ${outcome} orders ${path}`);
+  const ofReaders = (outcome: string): string[] => ['alice', 'orders'].map((name) => `0 ${outcome} ${name} kv/prod/stripe`);
+  const constrained = 'path "*" { capabilities = ["read", "update"] }\npath "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }';
+
+  test.each([
+    [remove('kv/metadata/prod/stripe'), ofReaders('denied')],
+    [write('kv/destroy/prod/stripe', { versions: [1] }), ofReaders('denied')],
+    [write('kv/prod/stripe', { key: null }), []],
+    [remove('ssh/roles/used'), ['0 denied orders ssh/issue/used']],
+    [write('ssh/roles/used', { allowed_users: 'other' }), ['0 may-be-denied orders ssh/issue/used']],
+    [remove('ssh/roles/idle'), []],
+    [write('sys/policies/acl/prod', { policy: constrained }), ofReaders('may-be-denied')],
+    [remove('auth/approle/role/orders/policies'), ofOrders('denied-at-next-login')],
+    [write('auth/approle/role/Orders', { bind_secret_id: true }), ofOrders('may-be-denied', 'auth/approle/login')],
+    [write('auth/approle/role/orders', { token_ttl: '1h' }), []],
+    [write('identity/group/name/sre', { member_groups: [] }), ['0 denied alice kv/prod/stripe']],
+    [write('identity/entity/name/alice', { aliases: { userpass: 'other' } }), ['0 denied-at-next-login alice kv/prod/stripe']],
+  ])('evaluates %j', async (change, expected) => {
+    const report = await shop.reportImpact(change);
+    expect([listImpacted(report), report.unevaluated]).toEqual([expected, []]);
+  });
+
+  test('evaluates changes together, names the responsible one, and changes nothing', async () => {
+    const report = await shop.reportImpact(
+      write('sys/auth/new', { type: 'userpass' }),
+      write('auth/new/users/bob', { password: null }),
+      write('identity/entity/name/bob', { aliases: { new: 'bob' } }),
+      remove('sys/policies/acl/prod'),
+      write('sys/policies/acl/renamed', { policy: rule('kv/*', 'read') }),
+      write('identity/group/name/new', { members: ['alice', 'bob'], policies: ['renamed'] }),
+    );
+    expect([listImpacted(report), report.unevaluated]).toEqual([['3 denied orders kv/prod/stripe', '3 denied orders ssh/issue/used'], []]);
+    await orders.api.read('kv/data/prod/stripe');
+    expect((await shop.call('GET', 'identity/entity/name/bob')).status).toBe(404);
+  });
+
+  test('reports the callers in a deleted namespace', async () => {
+    expect(listImpacted(await root.reportImpact(remove('sys/namespaces/shop')))).toEqual(expect.arrayContaining(ofReaders('denied')));
+  });
+
+  test('never presents a change that it cannot evaluate as harmless', async () => {
+    const changes = [write('sys/policies/acl/prod', { policy: 'path {' }), remove('ssh/config/ca'), remove('vk/x'), write('sys/remount', {})];
+    expect((await shop.reportImpact(...changes)).unevaluated.map(({ change }) => change)).toEqual([0, 1, 2, 3]);
+  });
+
+  test('a merged path may be denied', async () => {
+    const api = await root.createChild('merged');
+    await (await api.addWorkload('job')).api.write('cubbyhole/note', { a: 'b' });
+    const change = (policy: string): Promise<ImpactReport> => api.reportImpact(write('sys/policies/acl/default', { policy }));
+    const kept = rule('cubbyhole/*', 'create', 'update');
+    expect(listImpacted(await change(kept))).toEqual([]);
+    expect(listImpacted(await change(kept + rule('cubbyhole/n*', 'deny')))).toEqual(['0 may-be-denied job cubbyhole/*']);
+  });
+});
+
+describe('tighten', () => {
+  const compact = (policy: string): string => policy.replaceAll(/\s/g, '');
+
+  test('keeps only the used paths and capabilities', async () => {
+    const report = await shop.tighten('prod');
+    expect(compact(report.policy)).toBe(compact(rule('kv/data/prod/stripe', 'read') + rule('ssh/issue/used', 'update')));
+    expect(report).toMatchObject({ is_changed: true, caller_count: 2, evidence: { is_complete: true } });
+  });
+
+  test('refuses a period that is longer than the record', async () => {
+    await expect(shop.tighten('prod&since=90d')).rejects.toThrow(/400.*longer than the record/);
+  });
+
+  test('widens nothing for a role that has never logged in, and lets a creator update', async () => {
+    const api = await root.createChild('tighten', 'a/x');
+    const kept = [rule('kv/data/a/*', 'read'), rule('kv/data/new/*', 'create', 'update'), rule('kv/data/root', 'deny')];
+    await api.writePolicy('app', ...kept, rule('kv/data/b/x', 'read'), rule('kv/data/c', 'read'));
+    await api.writePolicy('other', rule('kv/data/a/x*', 'deny'), rule('kv/data/b/*', 'delete'));
+    await api.write('auth/approle/role/idle', { token_policies: ['app', 'other'] });
+    const app = await api.addWorkload('app', 'app');
+    await app.api.read('kv/data/a/x');
+    await app.api.write('kv/data/new/one', { data: { a: 'b' } });
+    expect(compact((await api.tighten('app')).policy)).toBe(compact(kept.join('') + rule('kv/data/b/x')));
+  });
+});
+
+describe('visibility', () => {
+  const createViewer = async (name: string, ...rules: string[]): Promise<NamespaceClient> => {
+    await shop.writePolicy(name, ...rules);
+    return (await shop.obtainToken('auth/token/create', { policies: [name], ttl: '1h' })).api;
+  };
+
+  test('without sudo, a client learns only what it can read', async () => {
+    const readable = ['kv/data/prod/stripe', 'identity/entity/name/alice'].map((path) => rule(path, 'read'));
+    const viewer = await createViewer('limited', rule('sys/access/*', 'read', 'update'), ...readable);
+    const reports = [
+      await viewer.reportPath('kv/prod/stripe'),
+      await lookUp('alice', viewer),
+      await viewer.reportImpact(remove('kv/data/prod/stripe'), remove('sys/policies/acl/prod'), remove('sys/policies/acl/none')),
+      await viewer.read('sys/access/unused'),
+    ];
+    expect(reports).toMatchObject([
+      { is_restricted: true, can: { total: 1 }, did: { total: 1 } },
+      { groups: { total: 0 }, policies: { total: 0 }, did: { total: 1 }, holds: { total: 0 } },
+      { caller_count: 1, unevaluated: [{ reason: 'permission denied' }, { reason: 'permission denied' }] },
+      { unused: { secret: { total: 0 }, policy: { total: 0 } } },
+    ]);
+    expect(JSON.stringify(reports)).not.toMatch(/orders|oncall|"sre"|"prod"|home|"root"/);
+    const ask = async (name: string): Promise<string> => (await viewer.call('POST', 'sys/access/lookup', { name })).text;
+    for (const hidden of ['sre', 'orders', 'home', 'ssh', alice.accessor]) expect(await ask(hidden)).toBe(await ask('nobody'));
+    for (const hidden of ['kv/prod/old', 'kv/prod', 'auth/approle/role/orders']) expect(await ask(hidden)).toBe(await ask('no/mount'));
+    await expect(viewer.tighten('prod')).rejects.toThrow('403');
+  });
+
+  test('a tenant with sudo learns no name of an ancestor', async () => {
+    const viewer = await createViewer('admin', rule('*', 'read', 'update', 'sudo'));
+    const { id } = await root.write('identity/entity/name/outsider');
+    await shop.write('identity/group/name/guests', { member_entity_ids: [id], policies: ['prod'] });
+    expect(listWhoCan(await shop.reportPath('kv/prod/stripe'))).toContain('entity outsider');
+    const reports = [
+      await viewer.reportPath('kv/prod/stripe'),
+      await lookUp('guests', viewer),
+      await viewer.reportImpact(remove('sys/mounts/kv')),
+    ];
+    expect(reports).toMatchObject([{ is_restricted: true, did: { total: 2 } }, { members: { total: 0 } }, { caller_count: 2 }]);
+    expect(JSON.stringify(reports)).not.toMatch(/outsider|"root"|"namespace":""/);
+    const probe = await viewer.reportImpact(write('identity/group/name/guests', { members: ['../outsider'] }));
+    expect(probe.unevaluated).toEqual([{ change: 0, reason: 'invalid entity ID "../outsider"' }]);
+  });
+});
+
+// This test moves the clock, so it comes last.
+test('unused separates what was not used from what was not recorded', async () => {
+  await shop.writePolicy('guard', rule('kv/data/root', 'deny'));
+  await shop.write('auth/approle/role/idle', { token_policies: ['guard', 'ordres'] });
+  await shop.write('auth/approle/role/cron', { role_id: 'cron', token_type: 'batch' });
+  const issue = (): Promise<Record<string, string>> => shop.write('auth/approle/role/cron/secret-id');
+  const [used, spare] = [await issue(), await issue()];
+  await shop.write('identity/entity/name/departed');
+  await alice.api.read('kv/data/prod/old');
+  node.advance(3 * 86_400_000);
+  await shop.write('auth/approle/login', { role_id: 'cron', secret_id: used['secret_id'] });
+  await orders.api.read('kv/data/prod/stripe');
+  await orders.api.write('ssh/issue/used', { key_type: 'ed25519' });
+  await shop.write('kv/data/fresh', { data: { a: 'b' } });
+  for (const path of ['sys/mounts/kv', 'kv/data/home/alice', 'kv/metadata/prod/old', 'ssh/roles/idle', 'auth/approle/role/idle'])
+    await shop.read(path);
+  const list = ({ unused }: UnusedReport): readonly string[] =>
+    Object.values(unused).flatMap(({ items }) => items.map(({ kind, name, status }) => `${kind} ${name} ${status}`));
+  const report = await shop.read<UnusedReport>('sys/access/unused?since=1d');
+  expect(list(report).filter((line) => !/admin|limited/.test(line))).toEqual([
+    'secret kv/fresh new',
+    'secret kv/home/alice possibly-used',
+    'secret kv/prod/old unused',
+    'role idle unused',
+    'engine-role idle unused',
+    `secret-id ${spare['secret_id_accessor']} unused`,
+    'policy home unused',
+    'entity departed unused',
+  ]);
+  expect(report.unused.secret.items.at(-1)?.last_used).not.toBeNull();
+  expect(report.missing_policies.items).toMatchObject([{ policy: 'ordres', named_by: { name: 'idle' } }]);
+  const longer = await shop.read<UnusedReport>('sys/access/unused?since=90d&kind=role');
+  expect(list(longer)).toEqual(['role idle not-recorded']);
+  expect(longer.evidence).toMatchObject({ is_complete: false, gaps: [{ reason: 'before-record' }] });
+});
