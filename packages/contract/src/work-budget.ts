@@ -58,6 +58,14 @@ export function withoutWorkBudget<T>(work: () => T): T {
   return current.run(undefined, work);
 }
 
+/** Restores the current budget, for a scan that yields between its steps and has a deadline. An exceeded budget stays exceeded. */
+export function renewWorkBudget(): void {
+  const budget = current.getStore();
+  if (budget === undefined) return;
+  budget.step = 0;
+  budget.total = 0;
+}
+
 /**
  * Charges CPU time to the current request's budget. Does nothing if there is no budget.
  *

@@ -1,4 +1,11 @@
-import type { ImpactReport, LookupReport, PathReport, PrincipalReport, ProposedChange, UnusedReport } from '@lockstep/contract/access-reports';
+import type {
+  ImpactReport,
+  LookupReport,
+  PathReport,
+  PrincipalReport,
+  ProposedChange,
+  UnusedReport,
+} from '@lockstep/contract/access-reports';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -21,7 +28,12 @@ beforeAll(async () => {
   await shop.write('sys/mounts/ssh', { type: 'ssh' });
   await shop.write('ssh/config/ca', { generate_signing_key: true, key_type: 'ed25519' });
   for (const name of ['used', 'idle'])
-    await shop.write(`ssh/roles/${name}`, { key_type: 'ca', allow_user_certificates: true, default_user: 'app', allowed_users: 'app' });
+    await shop.write(`ssh/roles/${name}`, {
+      key_type: 'ca',
+      allow_user_certificates: true,
+      default_user: 'app',
+      allowed_users: 'app',
+    });
   orders = await shop.addWorkload('orders', 'prod');
   await shop.write('sys/auth/userpass', { type: 'userpass' });
   await shop.write('auth/userpass/users/alice', { password: 'correct horse', token_policies: ['home'] });
@@ -38,7 +50,11 @@ afterAll(async () => {
 });
 
 const listWhoCan = ({ can }: PathReport): readonly string[] =>
-  can.items.map(({ principal: { kind, name, login_name: login }, conditions }) => [kind, login ?? name, ...conditions].join(' ')).sort();
+  can.items
+    .map(({ principal: { kind, name, login_name: login }, conditions }) =>
+      [kind, login ?? name, ...conditions].join(' '),
+    )
+    .sort();
 const listImpacted = ({ impacted }: ImpactReport): readonly string[] =>
   impacted.items.map((one) => `${one.change} ${one.outcome} ${one.caller.name} ${one.display_path}`).sort();
 const remove = (path: string): ProposedChange => ({ operation: 'delete', path });
@@ -46,23 +62,42 @@ const write = (path: string, fields: Record<string, unknown>): ProposedChange =>
 const lookUp = <T = PrincipalReport>(name: string, api = shop): Promise<T> => api.write('sys/access/lookup', { name });
 
 describe('path', () => {
-  test.each(['shop/kv/prod/stripe', 'shop/kv/data/prod/stripe'])('reports who can read %s, and who did', async (path) => {
-    const report = await root.reportPath(path);
-    expect(report).toMatchObject({ namespace: 'shop/', path: 'kv/data/prod/stripe', target: 'secret', is_restricted: false });
-    expect(listWhoCan(report)).toEqual(['entity alice', 'entity orders login', 'group oncall', 'group sre', 'role orders', 'token root']);
-    expect(report.can.items.find(({ principal }) => principal.name === 'alice')?.rules).toMatchObject([
-      { rule: 'kv/data/prod/*', policy: { name: 'prod' }, groups: [{ name: 'oncall' }, { name: 'sre' }] },
-    ]);
-    expect(report.did.items.map((use) => `${use.caller.name} ${use.capability} ${use.address}`).sort()).toEqual([
-      'alice read 127.0.0.1',
-      'orders read 127.0.0.1',
-      'root create 127.0.0.1',
-    ]);
-    expect(JSON.stringify(report)).not.toContain('id-of-orders');
-  });
+  test.each(['shop/kv/prod/stripe', 'shop/kv/data/prod/stripe'])(
+    'reports who can read %s, and who did',
+    async (path) => {
+      const report = await root.reportPath(path);
+      expect(report).toMatchObject({
+        namespace: 'shop/',
+        path: 'kv/data/prod/stripe',
+        target: 'secret',
+        is_restricted: false,
+      });
+      expect(listWhoCan(report)).toEqual([
+        'entity alice',
+        'entity orders login',
+        'group oncall',
+        'group sre',
+        'role orders',
+        'token root',
+      ]);
+      expect(report.can.items.find(({ principal }) => principal.name === 'alice')?.rules).toMatchObject([
+        { rule: 'kv/data/prod/*', policy: { name: 'prod' }, groups: [{ name: 'oncall' }, { name: 'sre' }] },
+      ]);
+      expect(report.did.items.map((use) => `${use.caller.name} ${use.capability} ${use.address}`).sort()).toEqual([
+        'alice read 127.0.0.1',
+        'orders read 127.0.0.1',
+        'root create 127.0.0.1',
+      ]);
+      expect(JSON.stringify(report)).not.toContain('id-of-orders');
+    },
+  );
 
   test('a template is conditional for a role, and exact for an entity', async () => {
-    expect(listWhoCan(await shop.reportPath('kv/home/alice'))).toEqual(['entity alice login', 'role alice template', 'token root']);
+    expect(listWhoCan(await shop.reportPath('kv/home/alice'))).toEqual([
+      'entity alice login',
+      'role alice template',
+      'token root',
+    ]);
     expect(listWhoCan(await shop.reportPath('kv/home/bob'))).toEqual(['role alice template', 'token root']);
   });
 
@@ -75,9 +110,45 @@ describe('path', () => {
       expect((await shop.call('GET', `sys/access/path?path=${path}`)).status).toBe(404);
   });
 
+  test('names a workload by its SPIFFE ID and its host', async () => {
+    const api = await root.createChild('hosts', 'key');
+    await api.write('sys/mounts/spiffe', { type: 'spiffe' });
+    await api.write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+    await api.write('spiffe/role/web', { template: '{"sub": "spiffe://example.org/web"}' });
+    await api.write('sys/auth/spiffe', { type: 'spiffe' });
+    await api.write('auth/spiffe/config', {
+      trust_domain: 'example.org',
+      profile: 'local',
+      mount: 'spiffe',
+      audience: 'lockstep',
+    });
+    await api.write('auth/spiffe/role/web', { workload_id_patterns: ['web'], token_policies: ['all'] });
+    await api.writePolicy('all', rule('*', 'read', 'update'));
+    const host = await api.addWorkload('web-1', 'all');
+    const { token } = await host.api.write<{ token: string }>('spiffe/role/web/mintjwt', { audience: 'lockstep' });
+    const login = new NamespaceClient(node, { token: '', headers: { authorization: `Bearer ${token}` } }, api.path);
+    await api.withToken((await login.obtainToken('auth/spiffe/login', { role: 'web' })).token).read('kv/data/key');
+    const caller = { name: 'spiffe://example.org/web', role: { name: 'web' }, hosts: [{ login_name: 'web-1' }] };
+    expect((await api.reportPath('kv/key')).did.items[0]).toMatchObject({ caller });
+    expect(await lookUp(caller.name, api)).toMatchObject({ matched_by: 'SPIFFE ID', holds: { total: 1 } });
+  });
+
+  test('marks external groups and constraints as conditions', async () => {
+    const api = await root.createChild('conditions', 'key');
+    await api.writePolicy('wrapped', 'path "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }');
+    await api.write('identity/group/name/staff', { type: 'external', policies: ['wrapped'] });
+    expect(listWhoCan(await api.reportPath('kv/key'))).toEqual([
+      'group staff external-group constraints',
+      'token root',
+    ]);
+  });
+
   test('returns the rest of a list in pages', async () => {
     const { items } = (await shop.reportPath('kv/prod/stripe')).can;
-    expect((await shop.reportPath('kv/prod/stripe&offset=2&limit=3')).can).toEqual({ items: items.slice(2, 5), total: 6 });
+    expect((await shop.reportPath('kv/prod/stripe&offset=2&limit=3')).can).toEqual({
+      items: items.slice(2, 5),
+      total: 6,
+    });
   });
 
   test('lists the readers of an older version, and the tokens that keep a policy that their role has lost', async () => {
@@ -90,7 +161,10 @@ describe('path', () => {
     await (await api.logIn('fast')).api.read('kv/data/key');
     await api.write('auth/approle/role/slow', { token_policies: [] });
     const report = await api.reportPath('kv/key');
-    expect(report.current_version).toMatchObject({ version: 2, not_read_by: { items: [{ caller: { name: 'slow' } }] } });
+    expect(report.current_version).toMatchObject({
+      version: 2,
+      not_read_by: { items: [{ caller: { name: 'slow' } }] },
+    });
     expect(report.can.items.filter(({ conditions }) => conditions.includes('stale-token'))).toMatchObject([
       { principal: { path: `auth/token/accessors/${slow.accessor}` } },
     ]);
@@ -126,7 +200,8 @@ describe('principal', () => {
   });
 
   test('tells a path from a name, and refuses an unknown or ambiguous name', async () => {
-    for (const name of ['kv/prod/stripe', 'kv/none', 'kv']) expect((await lookUp<LookupReport>(name)).kind).toBe('path');
+    for (const name of ['kv/prod/stripe', 'kv/none', 'kv'])
+      expect((await lookUp<LookupReport>(name)).kind).toBe('path');
     await expect(lookUp('nobody')).rejects.toThrow('404');
     await shop.write('identity/group/name/home');
     await expect(lookUp('home')).rejects.toThrow(/400.*identity\/group\/id\/.*sys\/policies\/acl\/home/);
@@ -136,8 +211,10 @@ describe('principal', () => {
 describe('impact', () => {
   const ofOrders = (outcome: string, ...more: string[]): string[] =>
     [...more, 'kv/prod/stripe', 'ssh/issue/used'].map((path) => `0 ${outcome} orders ${path}`);
-  const ofReaders = (outcome: string): string[] => ['alice', 'orders'].map((name) => `0 ${outcome} ${name} kv/prod/stripe`);
-  const constrained = 'path "*" { capabilities = ["read", "update"] }\npath "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }';
+  const ofReaders = (outcome: string): string[] =>
+    ['alice', 'orders'].map((name) => `0 ${outcome} ${name} kv/prod/stripe`);
+  const constrained =
+    'path "*" { capabilities = ["read", "update"] }\npath "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }';
 
   test.each([
     [remove('kv/metadata/prod/stripe'), ofReaders('denied')],
@@ -151,7 +228,10 @@ describe('impact', () => {
     [write('auth/approle/role/Orders', { bind_secret_id: true }), ofOrders('may-be-denied', 'auth/approle/login')],
     [write('auth/approle/role/orders', { token_ttl: '1h' }), []],
     [write('identity/group/name/sre', { member_groups: [] }), ['0 denied alice kv/prod/stripe']],
-    [write('identity/entity/name/alice', { aliases: { userpass: 'other' } }), ['0 denied-at-next-login alice kv/prod/stripe']],
+    [
+      write('identity/entity/name/alice', { aliases: { userpass: 'other' } }),
+      ['0 denied-at-next-login alice kv/prod/stripe'],
+    ],
   ])('evaluates %j', async (change, expected) => {
     const report = await shop.reportImpact(change);
     expect([listImpacted(report), report.unevaluated]).toEqual([expected, []]);
@@ -166,27 +246,50 @@ describe('impact', () => {
       write('sys/policies/acl/renamed', { policy: rule('kv/*', 'read') }),
       write('identity/group/name/new', { members: ['alice', 'bob'], policies: ['renamed'] }),
     );
-    expect([listImpacted(report), report.unevaluated]).toEqual([['3 denied orders kv/prod/stripe', '3 denied orders ssh/issue/used'], []]);
+    expect([listImpacted(report), report.unevaluated]).toEqual([
+      ['3 denied orders kv/prod/stripe', '3 denied orders ssh/issue/used'],
+      [],
+    ]);
     await orders.api.read('kv/data/prod/stripe');
     expect((await shop.call('GET', 'identity/entity/name/bob')).status).toBe(404);
   });
 
   test('reports the callers in a deleted namespace', async () => {
-    expect(listImpacted(await root.reportImpact(remove('sys/namespaces/shop')))).toEqual(expect.arrayContaining(ofReaders('denied')));
+    expect(listImpacted(await root.reportImpact(remove('sys/namespaces/shop')))).toEqual(
+      expect.arrayContaining(ofReaders('denied')),
+    );
   });
 
   test('never presents a change that it cannot evaluate as harmless', async () => {
-    const changes = [write('sys/policies/acl/prod', { policy: 'path {' }), remove('ssh/config/ca'), remove('vk/x'), write('sys/remount', {})];
+    const changes = [
+      write('sys/policies/acl/prod', { policy: 'path {' }),
+      remove('ssh/config/ca'),
+      remove('vk/x'),
+      write('sys/remount', {}),
+    ];
     expect((await shop.reportImpact(...changes)).unevaluated.map(({ change }) => change)).toEqual([0, 1, 2, 3]);
+  });
+
+  test("a child token may be denied when its parent's role loses a policy", async () => {
+    const api = await root.createChild('child-token', 'state');
+    await api.writePolicy('spawn', rule('auth/token/create', 'update'));
+    await api.writePolicy('state', rule('kv/data/state', 'read'));
+    const parent = await api.addWorkload('terraform', 'spawn', 'state');
+    await (await parent.api.obtainToken('auth/token/create', {})).api.read('kv/data/state');
+    const report = await api.reportImpact(write('auth/approle/role/terraform', { policies: 'spawn' }));
+    expect(listImpacted(report)).toEqual(['0 may-be-denied terraform kv/state']);
   });
 
   test('a merged path may be denied', async () => {
     const api = await root.createChild('merged');
     await (await api.addWorkload('job')).api.write('cubbyhole/note', { a: 'b' });
-    const change = (policy: string): Promise<ImpactReport> => api.reportImpact(write('sys/policies/acl/default', { policy }));
+    const change = (policy: string): Promise<ImpactReport> =>
+      api.reportImpact(write('sys/policies/acl/default', { policy }));
     const kept = rule('cubbyhole/*', 'create', 'update');
     expect(listImpacted(await change(kept))).toEqual([]);
-    expect(listImpacted(await change(kept + rule('cubbyhole/n*', 'deny')))).toEqual(['0 may-be-denied job cubbyhole/*']);
+    expect(listImpacted(await change(kept + rule('cubbyhole/n*', 'deny')))).toEqual([
+      '0 may-be-denied job cubbyhole/*',
+    ]);
   });
 });
 
@@ -195,7 +298,9 @@ describe('tighten', () => {
 
   test('keeps only the used paths and capabilities', async () => {
     const report = await shop.tighten('prod');
-    expect(compact(report.policy)).toBe(compact(rule('kv/data/prod/stripe', 'read') + rule('ssh/issue/used', 'update')));
+    expect(compact(report.policy)).toBe(
+      compact(rule('kv/data/prod/stripe', 'read') + rule('ssh/issue/used', 'update')),
+    );
     expect(report).toMatchObject({ is_changed: true, caller_count: 2, evidence: { is_complete: true } });
   });
 
@@ -228,7 +333,11 @@ describe('visibility', () => {
     const reports = [
       await viewer.reportPath('kv/prod/stripe'),
       await lookUp('alice', viewer),
-      await viewer.reportImpact(remove('kv/data/prod/stripe'), remove('sys/policies/acl/prod'), remove('sys/policies/acl/none')),
+      await viewer.reportImpact(
+        remove('kv/data/prod/stripe'),
+        remove('sys/policies/acl/prod'),
+        remove('sys/policies/acl/none'),
+      ),
       await viewer.read('sys/access/unused'),
     ];
     expect(reports).toMatchObject([
@@ -238,9 +347,12 @@ describe('visibility', () => {
       { unused: { secret: { total: 0 }, policy: { total: 0 } } },
     ]);
     expect(JSON.stringify(reports)).not.toMatch(/orders|oncall|"sre"|"prod"|home|"root"/);
-    const ask = async (name: string): Promise<string> => (await viewer.call('POST', 'sys/access/lookup', { name })).text;
-    for (const hidden of ['sre', 'orders', 'home', 'ssh', alice.accessor]) expect(await ask(hidden)).toBe(await ask('nobody'));
-    for (const hidden of ['kv/prod/old', 'kv/prod', 'auth/approle/role/orders']) expect(await ask(hidden)).toBe(await ask('no/mount'));
+    const ask = async (name: string): Promise<string> =>
+      (await viewer.call('POST', 'sys/access/lookup', { name })).text;
+    for (const hidden of ['sre', 'orders', 'home', 'ssh', alice.accessor])
+      expect(await ask(hidden)).toBe(await ask('nobody'));
+    for (const hidden of ['kv/prod/old', 'kv/prod', 'auth/approle/role/orders'])
+      expect(await ask(hidden)).toBe(await ask('no/mount'));
     await expect(viewer.tighten('prod')).rejects.toThrow('403');
   });
 
@@ -254,7 +366,11 @@ describe('visibility', () => {
       await lookUp('guests', viewer),
       await viewer.reportImpact(remove('sys/mounts/kv')),
     ];
-    expect(reports).toMatchObject([{ is_restricted: true, did: { total: 2 } }, { members: { total: 0 } }, { caller_count: 2 }]);
+    expect(reports).toMatchObject([
+      { is_restricted: true, did: { total: 2 } },
+      { members: { total: 0 } },
+      { caller_count: 2 },
+    ]);
     expect(JSON.stringify(reports)).not.toMatch(/outsider|"root"|"namespace":""/);
     const probe = await viewer.reportImpact(write('identity/group/name/guests', { members: ['../outsider'] }));
     expect(probe.unevaluated).toEqual([{ change: 0, reason: 'invalid entity ID "../outsider"' }]);
@@ -270,12 +386,20 @@ test('unused separates what was not used from what was not recorded', async () =
   const [used, spare] = [await issue(), await issue()];
   await shop.write('identity/entity/name/departed');
   await alice.api.read('kv/data/prod/old');
+  await shop.write('ssh/roles/leased', { key_type: 'otp', default_user: 'app', cidr_list: '127.0.0.0/8' });
+  await shop.write('ssh/creds/leased', { ip: '127.0.0.1' });
   node.advance(3 * 86_400_000);
   await shop.write('auth/approle/login', { role_id: 'cron', secret_id: used['secret_id'] });
   await orders.api.read('kv/data/prod/stripe');
   await orders.api.write('ssh/issue/used', { key_type: 'ed25519' });
   await shop.write('kv/data/fresh', { data: { a: 'b' } });
-  for (const path of ['sys/mounts/kv', 'kv/data/home/alice', 'kv/metadata/prod/old', 'ssh/roles/idle', 'auth/approle/role/idle'])
+  for (const path of [
+    'sys/mounts/kv',
+    'kv/data/home/alice',
+    'kv/metadata/prod/old',
+    'ssh/roles/idle',
+    'auth/approle/role/idle',
+  ])
     await shop.read(path);
   const list = ({ unused }: UnusedReport): readonly string[] =>
     Object.values(unused).flatMap(({ items }) => items.map(({ kind, name, status }) => `${kind} ${name} ${status}`));

@@ -32,6 +32,14 @@ export function getTokenRoleAndUser(
   return { role: loginRole, user: isKubernetes ? account.join('/') : name };
 }
 
+/** Returns the role or user from which a token has its policies, or an empty string. Older tokens have it only in their metadata. */
+export function getTokenRole(token: IssuedToken): string {
+  if (token.loginMount === '') return token.role;
+  if (token.loginRole !== '') return token.loginRole;
+  const { role = '', user = '' } = getTokenRoleAndUser(token);
+  return role || user;
+}
+
 /** Converts token metadata to entries sorted by key. Throws if the metadata exceeds the size limits. */
 export function toTokenMetadataPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
   const pairs = Object.entries(meta).map(([key, value]) => ({ key, value }));

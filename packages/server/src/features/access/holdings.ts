@@ -1,6 +1,6 @@
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import { keepIfAlive, type Token } from '@lockstep/auth/token/lookup';
-import { getTokenRoleAndUser } from '@lockstep/auth/token/token-metadata';
+import { keepIfAlive } from '@lockstep/auth/token/lookup';
+import { getTokenRole } from '@lockstep/auth/token/token-metadata';
 import type { Call } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -96,15 +96,9 @@ async function listPrincipals(host: StateReader, call: Call, subject: HoldingsSu
   }
   const principals: string[] = [];
   for await (const { token, links } of scanTokens(host, call, scope))
-    if ((token.loginMount || clusterMounts.token) === subject.mount && isSameName(getRole(token), subject.role))
+    if ((token.loginMount || clusterMounts.token) === subject.mount && isSameName(getTokenRole(token), subject.role))
       principals.push(...links.slice(-1).map(({ principal }) => principal));
   return principals;
-}
-
-function getRole(token: Token): string | undefined {
-  if (token.loginRole !== '') return token.loginRole;
-  const { role, user } = getTokenRoleAndUser(token);
-  return role || user;
 }
 
 const isSameName = (one: string | undefined, other: string): boolean => one?.toLowerCase() === other.toLowerCase();

@@ -1,6 +1,7 @@
 import { listLinkedEntities } from '@lockstep/auth/token/links';
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import { getTokenRole } from '@lockstep/auth/token/token-metadata';
 import type { UseCaller } from '../../apply/uses/facts.generated.ts';
 import { hashName } from '../../apply/uses/keys.ts';
 
@@ -8,7 +9,7 @@ import { hashName } from '../../apply/uses/keys.ts';
 export function identifyCaller(token: IssuedToken): UseCaller {
   const { entityId, loginMount, displayName } = token;
   const namespace = getTokenNamespace(token);
-  const role = token.loginRole || token.role;
+  const role = getTokenRole(token);
   const policies = token.policies.toSorted();
   const linkedEntities = listLinkedEntities(token).filter((link) => link.entityId !== entityId);
   const links = linkedEntities.map((link) => [link.entityId, link.namespace, link.isHandedOver]);

@@ -62,7 +62,7 @@ function findPathLoss(target: AclRequestPath, capability: Capability, before: Ac
   if (constraints !== '' && constraints !== describeConstraints(before, target, capability) && allows(before))
     return { isCertain: false, reason: 'the constraints change, and parameters are not recorded' };
   const isSubscription = target.path.startsWith('sys/events/subscribe/');
-  return isSubscription && hasLostRule('', 'subscribe', before, after)
+  return isSubscription && hasLostEventRule(before, after)
     ? { isCertain: false, reason: 'a rule for its events changes' }
     : undefined;
 }
@@ -77,19 +77,22 @@ function describeConstraints(access: Access, target: AclRequestPath, capability:
 }
 
 function findFolderLoss(folder: string, capability: Capability, before: Access, after: Access): Loss | undefined {
-  const old = describeRulesBelow(before, folder, capability);
-  const hasNewRestriction = [...describeRulesBelow(after, folder, capability)].some(
-    ([text, rule]) => !old.has(text) && (!rule.capabilities.has(capability) || rule.constraints !== undefined),
+  const [had, has] = [describeRulesBelow(before, folder, capability), describeRulesBelow(after, folder, capability)];
+  const grants = (rule: Rule): boolean => rule.capabilities.has(capability);
+  const hasLostGrant = [...had].some(([text, rule]) => grants(rule) && !has.has(text));
+  const hasNewRestriction = [...has].some(
+    ([text, rule]) => !had.has(text) && (!grants(rule) || rule.constraints !== undefined),
   );
-  return hasNewRestriction || hasLostRule(folder, capability, before, after)
+  return hasLostGrant || hasNewRestriction
     ? { isCertain: false, reason: 'a rule changes for some of these paths' }
     : undefined;
 }
 
-function hasLostRule(folder: string, capability: Capability, before: Access, after: Access): boolean {
-  const kept = describeRulesBelow(after, folder, capability);
-  return [...describeRulesBelow(before, folder, capability)].some(
-    ([text, rule]) => rule.capabilities.has(capability) && !kept.has(text),
+/** A subscriber depends on the rules for events that have not happened yet. */
+function hasLostEventRule(before: Access, after: Access): boolean {
+  const kept = describeRulesBelow(after, '', 'subscribe');
+  return [...describeRulesBelow(before, '', 'subscribe')].some(
+    ([text, rule]) => rule.capabilities.has('subscribe') && !kept.has(text),
   );
 }
 
@@ -115,9 +118,13 @@ export function getLayerPrefix({ scope }: Access, layer: Pick<Layer, 'scope'>): 
   return scope.path.slice(layer.scope.path.length);
 }
 
+const mergedRules = new WeakMap<Layer['acl'], readonly Rule[]>();
+
 export function listRulesBelow(access: Access, layer: Layer, folder: string): readonly Rule[] {
   const prefix = getLayerPrefix(access, layer) + folder;
-  return layer.acl.rules().filter(({ pattern }) => canMatchUnderPrefix(pattern, prefix));
+  const rules = mergedRules.get(layer.acl) ?? layer.acl.rules();
+  mergedRules.set(layer.acl, rules);
+  return rules.filter(({ pattern }) => canMatchUnderPrefix(pattern, prefix));
 }
 
 /** Returns the merged rules of one layer that decide a path and its canonical spelling. */

@@ -1,4 +1,5 @@
 import type { AccessCondition, ObjectReference } from '@lockstep/contract/access-reports';
+import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { listIdentityPolicies, readIdentity } from '../../../request/authenticate.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
@@ -7,6 +8,7 @@ import { type Holder, referToEntity, referToGroup, referToRole, referToToken } f
 import {
   iterateEntities,
   iterateGroups,
+  iteratePolicyNames,
   iterateTokens,
   listOptionalPolicies,
   listRolePolicies,
@@ -49,7 +51,7 @@ export async function* iterateHolders(context: ReportContext, search: HolderSear
       const conditions = group.isExternal ? (['external-group'] as const) : [];
       if (principal && access) yield { principal, access, conditions, memberId: group.id, tokenPolicies: [] };
     }
-    const isRelevant = createRelevanceTest(context, home, search);
+    const isRelevant = await createRelevanceTest(context, home, search);
     for (const candidates of [iterateRoles(context, home), iterateIdentities(context, home, isRelevant)])
       for await (const { subject, refer, ...rest } of candidates) {
         const principal = isRelevant(subject) && refer();
@@ -60,10 +62,15 @@ export async function* iterateHolders(context: ReportContext, search: HolderSear
   }
 }
 
-function createRelevanceTest(context: ReportContext, home: Scope, search: HolderSearch): (subject: Subject) => boolean {
-  const [byPolicy, byEntity] = [new Map<string, boolean>(), new Map([['', false]])];
-  const hasRelevant = (policies: readonly string[]): boolean =>
-    policies.some((name) => byPolicy.get(name) ?? byPolicy.set(name, search.isRelevant(home, name)).get(name));
+async function createRelevanceTest(
+  context: ReportContext,
+  home: Scope,
+  search: HolderSearch,
+): Promise<(subject: Subject) => boolean> {
+  const relevant = new Set([rootPolicyName, defaultPolicyName].filter((name) => search.isRelevant(home, name)));
+  for await (const name of iteratePolicyNames(context, home)) if (search.isRelevant(home, name)) relevant.add(name);
+  const hasRelevant = (policies: readonly string[]): boolean => policies.some((name) => relevant.has(name));
+  const byEntity = new Map([['', false]]);
   // An ancestor's entity can also get policies from the groups of the namespaces below it.
   const testEntity = (id: string): boolean => {
     if (home.id !== search.scope.id) return true;

@@ -47,6 +47,7 @@ export async function reportImpact(
   changes: readonly ChangeInput[],
 ): Promise<ReportBody<ImpactReport>> {
   const plan = await planChanges(context, changes);
+  await extendToChildTokens(context, plan);
   const acls = new AclCache();
   const getStage = (step: number): Stage => ({ plan, step, acls, state: (mount) => plan.overlay.read(mount, step) });
   const last = getStage(changes.length - 1);
@@ -79,6 +80,20 @@ export async function reportImpact(
     return { ...formatUse(context, use), outcome, reason, change: high };
   });
   return { impacted: { items: impacted, total }, caller_count: callerIds.size, unevaluated: plan.unevaluated };
+}
+
+/** A child token has no role, but may get its policies from any login of its entity. Terraform always uses such a token. */
+async function extendToChildTokens(context: ReportContext, { logins, roleChanges }: Plan): Promise<void> {
+  if (roleChanges.size === 0) return;
+  for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
+    const { entityId, loginMount } = caller;
+    for (const key of entityId === '' || loginMount === '' ? [] : listLoginKeys(caller)) {
+      const [effect, changes] = [logins.get(key), roleChanges.get(key)];
+      if (effect !== undefined) logins.set(entityId, { ...effect, isCertain: false });
+      if (changes !== undefined)
+        roleChanges.set(entityId, [...new Set([...(roleChanges.get(entityId) ?? []), ...changes])]);
+    }
+  }
 }
 
 /** Skips the callers whose paths, login and permissions depend on nothing that changes, without reading their uses. */
@@ -201,11 +216,11 @@ function listLostMounts(context: ReportContext, { plan: { removed } }: Stage, ca
     .map((effect) => ({ ...effect, isCertain: false }));
 }
 
-function listLoginKeys({ scope, role, loginMount }: Caller): readonly string[] {
-  return role === undefined ? [loginMount] : [getRoleKey(scope, role.path), loginMount];
+function listLoginKeys({ scope, role, loginMount, entityId }: Caller): readonly string[] {
+  return [...(role === undefined ? [] : [getRoleKey(scope, role.path)]), loginMount || entityId];
 }
 
-/** Lists what a caller can be after its next login. A change of a directory's group may or may not apply to it. */
+/** Lists what a caller can be after its next login. A change of a directory's group or a parent's role may or may not apply to it. */
 function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller): readonly Subject[] {
   const list = (key: string): readonly RoleChange[] =>
     stage.plan.roleChanges.get(key)?.filter(({ change }) => change <= stage.step) ?? [];
@@ -214,7 +229,7 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
     for (const name of removed) policies.delete(name);
     for (const name of added) policies.add(name);
   }
-  const shared = list(caller.loginMount);
+  const shared = list(caller.loginMount || caller.entityId);
   for (const name of shared.flatMap(({ removed }) => removed)) policies.delete(name);
   const next = {
     scope: caller.scope,

@@ -15,3 +15,5 @@ export const pathsPerNarrowedRuleMax = 20;
 export const cachedTargetsMax = 20_000;
 /** Maximum number of principals that the error for an ambiguous name lists. */
 export const choicesPerErrorMax = 20;
+/** Maximum size of the policies that `tighten` compares with, in bytes. They take up to twenty times as much memory. */
+export const companionsSizeMax: number = 8 * 1024 * 1024;

@@ -44,9 +44,9 @@ export interface Plan extends Simulation {
   readonly objects: Map<string, Effect>;
   /** The paths and folders whose callers `removed` and `objects` may affect. */
   readonly paths: Map<string, { readonly scope: Scope; readonly path: string }>;
-  /** The effects on logins, by the key of a role or the ID of an auth mount. */
+  /** The effects on logins, by the key of a role, the ID of an auth mount, or an entity's ID for its child tokens. */
   readonly logins: Map<string, Effect>;
-  /** By the key of a role, or by the ID of an auth mount if any of its logins may be affected. */
+  /** The changes of policies, with the same keys. Only those of a role are certain to apply. */
   readonly roleChanges: Map<string, RoleChange[]>;
   /** The roles after the changes so far. */
   readonly roles: Map<string, Pick<Grant, 'policies' | 'addsDefault'>>;

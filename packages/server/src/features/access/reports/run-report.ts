@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
-import { withoutWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
@@ -32,11 +32,11 @@ interface ReportJob {
 
 /**
  * Builds a report in its tenant's turn, and adds the evidence. A report records nothing, so its reads are not tracked. The
- * request's deadline bounds its work instead of the work budget, which is meant for the work that an input causes.
+ * work budget applies to each of its steps, and the request's deadline to their sum.
  */
 export function runReport(dependencies: ReportDependencies, call: Call, job: ReportJob): Promise<Report> {
   requireFactVersion(call, 7, 'an access report');
-  return dependencies.host.withoutTracking(() => withoutWorkBudget(() => buildInTurn(dependencies, call, job)));
+  return dependencies.host.withoutTracking(() => buildInTurn(dependencies, call, job));
 }
 
 async function buildInTurn(
@@ -69,6 +69,7 @@ function createPacer(signal: AbortSignal): () => Promise<void> {
         'deadline-exceeded',
         'the report did not finish in time; try a smaller namespace or a less busy node',
       );
+    renewWorkBudget();
     return yieldIfTimeSliceElapsed(pacer);
   };
 }
@@ -82,13 +83,11 @@ function formatEvidence(record: UseEvidence, startMs: number, endMs: number): Ev
     period_start: formatTime(startMs),
     period_end: formatTime(endMs),
     record_start: formatTime(record.startMs),
-    gaps: gaps
-      .slice(-gapsPerReportMax)
-      .map(({ fromMs, toMs, reason }) => ({
-        start: formatTime(Math.max(fromMs, startMs)),
-        end: formatTime(toMs),
-        reason,
-      })),
+    gaps: gaps.slice(-gapsPerReportMax).map(({ fromMs, toMs, reason }) => ({
+      start: formatTime(Math.max(fromMs, startMs)),
+      end: formatTime(toMs),
+      reason,
+    })),
     gap_count: gaps.length,
     is_complete: gaps.length === 0,
   };

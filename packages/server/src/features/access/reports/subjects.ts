@@ -5,6 +5,7 @@ import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members
 import { readEntity, readGroup, resolveDescendantGroups } from '@lockstep/auth/identity/read-identity';
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import { getTokenRole } from '@lockstep/auth/token/token-metadata';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { encodeNamespaceId, type MountId } from '@lockstep/contract/ids';
@@ -171,8 +172,8 @@ export async function* iterateTokens(context: ReportContext, scope: Scope): Asyn
 }
 
 export function toTokenSubject(roles: RoleIndex, scope: Scope, token: Token): TokenSubject {
-  const { entityId, policies, accessor, displayName, loginMount, loginRole, role } = token;
-  return { scope, entityId, policies, accessor, displayName, ...resolveLogin(roles, loginMount, loginRole || role) };
+  const { entityId, policies, accessor, displayName, loginMount } = token;
+  return { scope, entityId, policies, accessor, displayName, ...resolveLogin(roles, loginMount, getTokenRole(token)) };
 }
 
 /** Yields the defined results of `read` for the keys below a prefix. `read` receives the rest of the key. */

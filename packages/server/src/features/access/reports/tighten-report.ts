@@ -2,7 +2,7 @@ import type { TightenReport } from '@lockstep/contract/access-reports';
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
-import { mapYielding } from '@lockstep/contract/work-budget';
+import type { CompiledPolicy } from '@lockstep/policy/compile';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { readPolicy } from '@lockstep/policy/read-policy';
@@ -15,7 +15,7 @@ import { listCompanions } from './companions.ts';
 import { listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
 import { findLoss, listDecidingRules, listNeededCapabilities, resolveUseTarget } from './evaluate-use.ts';
 import { isCallerVisible } from './format-uses.ts';
-import { pathsPerNarrowedRuleMax } from './limits.ts';
+import { companionsSizeMax, pathsPerNarrowedRuleMax } from './limits.ts';
 import { sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
 import { cacheAccess, type Use } from './recorded-uses.ts';
@@ -35,18 +35,19 @@ export async function reportTightened(context: ReportContext, given: string): Pr
       'since',
       `is longer than the record, which starts at ${evidence.record_start}; shorten or omit it`,
     );
-  const others = await mapYielding(
-    await listCompanions(context, scope, name),
-    (other) => readPolicy(state, other) ?? [],
-  );
+  const companions = await readCompanions(context, name);
   const { usage, callerCount } = await collectUsage(context, name);
   const unrecorded = listForwardedPaths(context, scope).map((path) => parsePathPattern(`${path}*`));
   const allowsSlashes = policy.templates.some((template) => template.allowsSlashes);
   if (allowsSlashes) notes.add('Write this policy with allow_slashes_in_identity_templates, like the current one.');
+  if (evidence.period_start === evidence.record_start)
+    notes.add(
+      `The period is the whole record, since ${evidence.record_start}. Access that is used more rarely is removed.`,
+    );
   if (!evidence.is_complete)
     notes.add('The record has gaps. The policy may omit access that was used only during one.');
   for (const keepsPaths of [false, true]) {
-    const input = { policy, companions: others.flat(), usage, unrecorded, keepsPaths, pace: context.pace };
+    const input = { policy, companions, usage, unrecorded, keepsPaths, pace: context.pace };
     const { text, rules } = await tightenPolicy(input);
     if (!(await allowsRecordedUses(context, name, { text, allowsSlashes }))) continue;
     const isChanged = rules.some(({ action }) => action !== 'kept');
@@ -62,6 +63,24 @@ export async function reportTightened(context: ReportContext, given: string): Pr
     'failed-precondition',
     `found no smaller form of policy "${name}" that allows every recorded use`,
   );
+}
+
+async function readCompanions(context: ReportContext, name: string): Promise<readonly CompiledPolicy[]> {
+  const companions: CompiledPolicy[] = [];
+  let size = 0;
+  for (const other of await listCompanions(context, context.scope, name)) {
+    await context.pace();
+    const policy = readPolicy(context.host.state(context.scope.mounts.policy), other);
+    if (policy === undefined) continue;
+    size += policy.size;
+    if (size > companionsSizeMax)
+      throw new LockstepError(
+        'too-large',
+        `the policies that accompany "${name}" exceed ${companionsSizeMax} bytes; tighten them first`,
+      );
+    companions.push(policy);
+  }
+  return companions;
 }
 
 async function collectUsage(

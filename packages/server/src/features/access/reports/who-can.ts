@@ -1,16 +1,9 @@
 import type { AccessCondition, Page, PathGrant, ReportedRule } from '@lockstep/contract/access-reports';
-import { mapYielding } from '@lockstep/contract/work-budget';
 import { rootPolicyName } from '@lockstep/policy/built-in';
-import {
-  buildSamplePath,
-  canPatternsOverlap,
-  fitTemplateToPath,
-  getTemplateBound,
-} from '@lockstep/policy/pattern-overlap';
+import { buildSamplePath, fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { type AclRequestPath, getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { readPolicy } from '@lockstep/policy/read-policy';
-import { canMatchUnderPrefix, comparePatterns, matchesPath, parsePathPattern } from '@lockstep/policy/rule';
-import type { Permissions } from '@lockstep/policy/rule';
+import { canMatchUnderPrefix, comparePatterns, matchesPath, type Permissions } from '@lockstep/policy/rule';
 import type { Scope } from '../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 import {
@@ -22,7 +15,6 @@ import {
 } from './evaluate-use.ts';
 import { iterateHolders, type VisibleHolder } from './holders.ts';
 import { rulesPerGrantMax } from './limits.ts';
-import { PageCollector } from './pages.ts';
 import { type Assignment, listAssignments } from './references.ts';
 import { type Access, resolveAccess } from './subjects.ts';
 
@@ -32,23 +24,25 @@ export async function findWhoCan(
   scope: Scope,
   target: AclRequestPath,
 ): Promise<Page<PathGrant>> {
-  const found = new PageCollector<() => PathGrant>(context.range);
+  const { offset, limit } = context.range;
+  const items: PathGrant[] = [];
+  let total = 0;
   const isRelevant = (home: Scope, name: string): boolean => {
     const policy = readPolicy(context.host.state(home.mounts.policy), name);
     if (policy === undefined) return false;
-    const wanted = parsePathPattern(
-      `${scope.path.slice(home.path.length)}${target.path}${isFolder(target) ? '*' : ''}`,
-    );
+    // A rule without the final slash allows listing the folder.
+    const path = scope.path.slice(home.path.length) + target.path.replace(/\/$/, '');
     const patterns = [...policy.rules.map(({ pattern }) => pattern), ...policy.templates.map(getTemplateBound)];
-    return policy.isRoot || patterns.some((pattern) => canPatternsOverlap(pattern, wanted));
+    return (
+      policy.isRoot || patterns.some((pattern) => (isFolder(target) ? canMatchUnderPrefix : matchesPath)(pattern, path))
+    );
   };
   for await (const holder of iterateHolders(context, { scope, isRelevant })) {
-    const { capabilities } = evaluate(context, holder, target);
-    if (capabilities.length === 0 || isCoveredByBaseline(context, holder, target, capabilities)) continue;
-    found.add(() => explain(context, holder, target));
+    const evaluation = evaluate(context, holder, target);
+    if (evaluation.capabilities.length === 0 || isCoveredByBaseline(context, holder, target, evaluation)) continue;
+    if (++total > offset && items.length < limit) items.push(explain(context, holder, evaluation));
   }
-  const { items, total } = found.toPage();
-  return { items: await mapYielding(items, (format) => format()), total };
+  return { items, total };
 }
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
@@ -58,16 +52,16 @@ function isCoveredByBaseline(
   context: ReportContext,
   holder: VisibleHolder,
   target: AclRequestPath,
-  capabilities: readonly string[],
+  { capabilities, paths }: Evaluation,
 ): boolean {
-  const { baseline } = holder;
-  const access = baseline && resolveAccess(context.current, baseline, holder.access.scope);
-  if (baseline === undefined || access === undefined) return false;
-  const covered = evaluate(context, { ...holder, access }, target).capabilities;
-  if (holder.principal.kind !== 'entity') return capabilities.every((name) => covered.includes(name));
-  if (covered.join() !== capabilities.join()) return false;
-  const sources = listSources(context, holder.access, evaluate(context, holder, target).paths);
-  return !sources.some(({ scope, policy }) => scope.id === baseline.scope.id && holder.tokenPolicies.includes(policy));
+  const { baseline, principal, tokenPolicies } = holder;
+  if (baseline === undefined) return false;
+  const isOwn = ({ scope, policy }: SourceRule): boolean =>
+    scope.id === baseline.scope.id && tokenPolicies.includes(policy);
+  if (principal.kind === 'entity' && listSources(context, holder.access, paths).some(isOwn)) return false;
+  const access = resolveAccess(context.current, baseline, holder.access.scope);
+  const covered = access === undefined ? [] : evaluate(context, { ...holder, access }, target).capabilities;
+  return capabilities.every((name) => covered.includes(name));
 }
 
 interface Evaluation {
@@ -125,8 +119,11 @@ function listSources(context: ReportContext, access: Access, paths: readonly Acl
   });
 }
 
-function explain(context: ReportContext, holder: VisibleHolder, target: AclRequestPath): PathGrant {
-  const { capabilities, paths, templates } = evaluate(context, holder, target);
+function explain(
+  context: ReportContext,
+  holder: VisibleHolder,
+  { capabilities, paths, templates }: Evaluation,
+): PathGrant {
   const sources = [...listSources(context, holder.access, paths), ...templates];
   const assignments = listAssignments(context, holder);
   const rules = sources
