@@ -21,6 +21,7 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'pki/root/sign-self-issued'],
   ['write', 'spiffe/rotation/taint'],
   ['write', 'ssh/import/issuers/{issuer_id}'],
+  ['read', 'sys/access/tighten'],
   ['read', 'sys/audit'],
   ['read', 'sys/audit-heads'],
   ['read', 'sys/audit-query'],

@@ -53,9 +53,12 @@ export function defineReportProperties(counts: Record<'whoCan' | 'impact' | 'tig
   test.each(listSeeds(2_000, counts.impact))('impact predicts the denials of a replay (seed %i)', async (seed) => {
     await checkImpact(await create(seed));
   });
-  test.each(listSeeds(3_000, counts.tighten))('tighten neither widens access nor denies a use (seed %i)', async (seed) => {
-    await checkTighten(await create(seed));
-  });
+  test.each(listSeeds(3_000, counts.tighten))(
+    'tighten neither widens access nor denies a use (seed %i)',
+    async (seed) => {
+      await checkTighten(await create(seed));
+    },
+  );
 }
 
 async function createWorld(root: NamespaceClient, seed: number): Promise<World> {
@@ -68,10 +71,17 @@ async function createWorld(root: NamespaceClient, seed: number): Promise<World> 
     await api.write(`identity/entity/id/${session.entityId}`, { name });
     sessions.set(name, session);
   }
-  const world: World = { api, random, sessions, entityIds: [...sessions.values()].map((one) => one.entityId), groupIds: [] };
+  const world: World = {
+    api,
+    random,
+    sessions,
+    entityIds: [...sessions.values()].map((one) => one.entityId),
+    groupIds: [],
+  };
   const paths = ['', 'sub/'].flatMap((prefix) => policies.map((name) => `${prefix}sys/policies/acl/${name}`));
   await Promise.all(paths.map((path) => api.write(path, generatePolicy(world))));
-  for (const [at, path] of groupPaths.entries()) world.groupIds.push((await api.write(path, generateGroup(world, at))).id);
+  for (const [at, path] of groupPaths.entries())
+    world.groupIds.push((await api.write(path, generateGroup(world, at))).id);
   return world;
 }
 
@@ -115,7 +125,9 @@ async function checkWhoCan(world: World): Promise<void> {
     for (const name of workloads) {
       // The row of a login follows that of its entity, and replaces it.
       const row = items.findLast(({ principal }) => principal.kind === 'entity' && principal.name === name);
-      expect(row?.capabilities.includes(capability) ?? false, `${name} ${probe}`).toBe(allowed.includes(`${name} ${probe}`));
+      expect(row?.capabilities.includes(capability) ?? false, `${name} ${probe}`).toBe(
+        allowed.includes(`${name} ${probe}`),
+      );
       expect(row?.rules).not.toEqual([]);
     }
   }
@@ -124,7 +136,11 @@ async function checkWhoCan(world: World): Promise<void> {
 async function generateChange(world: World): Promise<ProposedChange> {
   const { api, random } = world;
   const pick = <T>(...items: T[]): T => pickRandom(items, random);
-  const write = (path: string, fields: Record<string, unknown>): ProposedChange => ({ operation: 'write', path, fields });
+  const write = (path: string, fields: Record<string, unknown>): ProposedChange => ({
+    operation: 'write',
+    path,
+    fields,
+  });
   const [name, at] = [pick(...workloads), pick(0, 1, 2)];
   const [entity, role] = [`identity/entity/id/${pick(...world.entityIds)}`, `auth/approle/role/${name}`];
   const policy = `${pick('', '', 'sub/')}sys/policies/acl/${pick(...policies)}`;
@@ -134,9 +150,14 @@ async function generateChange(world: World): Promise<ProposedChange> {
       write(policy, generatePolicy(world)),
       write(groupPaths[at] ?? '', generateGroup(world, at)),
       write(role, { token_policies: pickSome(policies, random) }),
-      write(entity, pick({ policies: pickSome(policies, random) }, { name: `${name}-2` }, { disabled: random() < 0.3 })),
+      write(
+        entity,
+        pick({ policies: pickSome(policies, random) }, { name: `${name}-2` }, { disabled: random() < 0.3 }),
+      ),
     );
-  const aliases = (await api.call('GET', 'identity/entity-alias/id?list=true')).text.match(/(?<="id":")[\w-]+/g) ?? ['none'];
+  const aliases = (await api.call('GET', 'identity/entity-alias/id?list=true')).text.match(/(?<="id":")[\w-]+/g) ?? [
+    'none',
+  ];
   const others = [`identity/entity-alias/id/${pick(...aliases)}`, `kv/metadata/${pick(...secrets)}`];
   const container = pick('sub/sys/mounts/kv', 'sys/auth/approle');
   return { operation: 'delete', path: pick(policy, pick(...groupPaths), entity, role, container, ...others) };
@@ -155,22 +176,34 @@ async function checkImpact(world: World): Promise<void> {
       impacted.items
         .filter(({ outcome }) => outcomes.includes(outcome))
         .filter(({ caller }) => caller.entity?.path.endsWith(sessions.get(caller.role?.name ?? '')?.entityId ?? '-'))
-        .map(({ caller, capability, namespace, path }) => `${caller.role?.name} ${capability} ${namespace.slice(api.path.length)}${path}`);
+        .map(
+          ({ caller, capability, namespace, path }) =>
+            `${caller.role?.name} ${capability} ${namespace.slice(api.path.length)}${path}`,
+        );
     const [now, later] = [listPredicted('denied'), listPredicted('denied', 'denied-at-next-login')];
     const withOldTokens = await replay(world, allowed);
     await Promise.all(
       workloads.map(async (name) => {
         // Revoked tokens leave no earlier policies in effect, so the report must be exact.
         await api.call('POST', 'auth/token/revoke', { token: sessions.get(name)?.token });
-        await api.logIn(name).then((session) => sessions.set(name, session), () => sessions.delete(name));
+        await api.logIn(name).then(
+          (session) => sessions.set(name, session),
+          () => sessions.delete(name),
+        );
       }),
     );
     const withNewTokens = await replay(world, allRequests);
     const message = JSON.stringify(change);
     expect(unevaluated, message).toEqual([]);
-    expect(allowed.filter((one) => !now.includes(one)), message).toEqual(withOldTokens);
+    expect(
+      allowed.filter((one) => !now.includes(one)),
+      message,
+    ).toEqual(withOldTokens);
     const stillAllowed = withOldTokens.filter((one) => withNewTokens.includes(one));
-    expect(allowed.filter((one) => !later.includes(one)), message).toEqual(stillAllowed);
+    expect(
+      allowed.filter((one) => !later.includes(one)),
+      message,
+    ).toEqual(stillAllowed);
     allowed = withNewTokens;
   }
 }
@@ -178,11 +211,17 @@ async function checkImpact(world: World): Promise<void> {
 async function checkTighten(world: World): Promise<void> {
   const { api, random, sessions } = world;
   const used = await replay(world, pickSome(allRequests, random));
-  const paths = [...probes.map((probe) => probe.split(' ')[1]), 'kv/metadata/a/', 'kv/data/a/z', 'kv/data/c/x', 'sub/kv/x'];
+  const paths = [
+    ...probes.map((probe) => probe.split(' ')[1]),
+    'kv/metadata/a/',
+    'kv/data/a/z',
+    'kv/data/c/x',
+    'sub/kv/x',
+  ];
   const listCapabilities = async (): Promise<readonly string[]> => {
     const lists = [...sessions].map(async ([name, { token }]) =>
-      Object.entries(await api.write<Record<string, string[]>>('sys/capabilities', { token, paths })).flatMap(([path, granted]) =>
-        granted.filter((one) => one !== 'deny').map((one) => `${name} ${one} ${path}`),
+      Object.entries(await api.write<Record<string, string[]>>('sys/capabilities', { token, paths })).flatMap(
+        ([path, granted]) => granted.filter((one) => one !== 'deny').map((one) => `${name} ${one} ${path}`),
       ),
     );
     return (await Promise.all(lists)).flat();
@@ -192,7 +231,10 @@ async function checkTighten(world: World): Promise<void> {
     const prefix = random() < 0.25 ? 'sub/' : '';
     const { policy } = await api.read<{ policy: string }>(`${prefix}sys/access/tighten?policy=${name}`);
     await api.write(`${prefix}sys/policies/acl/${name}`, { policy });
-    expect((await listCapabilities()).filter((one) => !before.includes(one)), policy).toEqual([]);
+    expect(
+      (await listCapabilities()).filter((one) => !before.includes(one)),
+      policy,
+    ).toEqual([]);
     expect(await replay(world, used), policy).toEqual(used);
   }
 }

@@ -67,7 +67,12 @@ export class NamespaceClient {
 
   async obtainToken(path: string, body: JsonFields): Promise<Session> {
     const auth = await this.write<Record<'client_token' | 'entity_id' | 'accessor', string>>(path, body);
-    return { api: this.withToken(auth.client_token), token: auth.client_token, entityId: auth.entity_id, accessor: auth.accessor };
+    return {
+      api: this.withToken(auth.client_token),
+      token: auth.client_token,
+      entityId: auth.entity_id,
+      accessor: auth.accessor,
+    };
   }
 
   reportPath(path: string): Promise<PathReport> {

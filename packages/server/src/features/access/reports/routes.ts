@@ -1,4 +1,12 @@
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
+import type {
+  ImpactRequest,
+  LookupRequest,
+  PathRequest,
+  ReportRequest,
+  TightenRequest,
+  UnusedRequest,
+} from '@lockstep/contract/access-reports';
 import {
   createRouteFactory,
   defineEngine,
@@ -49,6 +57,9 @@ function neverRecorded(): never {
   throw new Error('the access reports record no facts');
 }
 
+/** The field names of a request, as the CLI and the console know them. */
+type OwnFields<Request> = Record<Exclude<keyof Request, keyof ReportRequest>, unknown>;
+
 const commonFields = {
   since: durationField({ description: 'Length of the period, such as 90d; 0 selects the whole record', default: 0 }),
   offset: integerField({ description: 'Number of items to skip in each list', default: 0, max: pageOffsetMax }),
@@ -71,7 +82,7 @@ const nameFields = {
     description: 'Find only this kind of principal',
     oneOf: ['entity', 'group', 'role', 'policy', 'token', 'secret-id'],
   }),
-};
+} satisfies OwnFields<LookupRequest>;
 const changeFields = {
   operation: textField({ description: 'Type of the request', required: true, oneOf: ['write', 'delete'] }),
   namespace: textField({ description: "Namespace, relative to the request's", default: '' }),
@@ -104,7 +115,9 @@ const reports = [
       operation: 'read',
       path: 'access/path',
       summary: 'Report who can use a path, and who did',
-      fields: { path: textField({ description: 'API path or folder; a KV path may omit data/', required: true }) },
+      fields: {
+        path: textField({ description: 'API path or folder; a KV path may omit data/', required: true }),
+      } satisfies OwnFields<PathRequest>,
     },
     async (context, { path }) => {
       const located = await locatePath(context, path);
@@ -145,7 +158,7 @@ const reports = [
           description: 'Fill only this list',
           oneOf: ['secret', 'role', 'engine-role', 'secret-id', 'policy', 'entity', 'missing-policy'],
         }),
-      },
+      } satisfies OwnFields<UnusedRequest>,
     },
     (context, { kind }) => reportUnused(context, kind),
   ),
@@ -156,7 +169,9 @@ const reports = [
       summary: 'Propose a policy without its unused grants',
       // The proposal reveals the paths that any caller has used.
       needsSudo: true,
-      fields: { policy: textField({ description: 'Name of the policy', required: true }) },
+      fields: {
+        policy: textField({ description: 'Name of the policy', required: true }),
+      } satisfies OwnFields<TightenRequest>,
     },
     (context, { policy }) => reportTightened(context, policy),
   ),
@@ -171,7 +186,7 @@ const reports = [
           max: changesPerReportMax,
           item: changeFields,
         }),
-      },
+      } satisfies OwnFields<ImpactRequest>,
     },
     (context, { changes }) => reportImpact(context, changes),
   ),

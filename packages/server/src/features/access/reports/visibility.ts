@@ -5,10 +5,10 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import type { Acl } from '@lockstep/policy/acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { findValidToken, resolvePermissions } from '../../../request/authenticate.ts';
 import type { Authorizer } from '../../../request/host-interfaces.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../request/scope.ts';
-import { resolveCallerPermissions } from '../../namespaces/visible-namespaces.ts';
 
 /**
  * Decides what the client of a report may learn. `sudo` on the report's route in a namespace reveals that namespace and its
@@ -77,6 +77,8 @@ export class Visibility {
   #resolveAcl(scope: Scope): Acl | undefined {
     const namespaces = this.#host.state(clusterMounts.namespace);
     if (listEnclosingTenants(scope).some((id) => readNamespace(namespaces, id)?.lock !== undefined)) return undefined;
-    return resolveCallerPermissions(this.#host, this.#call, scope)?.acl;
+    const { presentedToken, now } = this.#call;
+    const token = presentedToken && findValidToken(this.#host, presentedToken, now);
+    return token && resolvePermissions(this.#host, token, scope)?.acl;
   }
 }
