@@ -49,7 +49,7 @@ const getDeadline = (): number => performance.now() + waitTimeoutMs;
 const send = (token: string, operation: Operation, path: string, data: Data = {}): Promise<Reply> =>
   node.send({ operation, path, data, token });
 const write = (path: string, data: Data = {}): Promise<Reply> => send(rootToken, 'write', path, data);
-const listKeys = (): Promise<readonly string[]> => Array.fromAsync(scanKeys(getUsesState(node.host), ''));
+const listKeys = (): Promise<readonly string[]> => toArray(scanKeys(getUsesState(node.host), ''));
 
 beforeAll(async () => {
   const [clusterId, staticKey, startMs] = ['uses', randomBytes(32), Date.now()];
@@ -82,6 +82,12 @@ afterAll(async () => {
   folder.remove();
 });
 
+async function toArray<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 async function createToken(name: string, data: Data = {}): Promise<string> {
   return (await write('auth/token/create', { display_name: name, policies: ['all'], ...data })).auth?.clientToken ?? '';
 }
@@ -93,10 +99,10 @@ async function createNamespace(name: string): Promise<Scope> {
 /** Returns the uses of the tokens from `createToken(name)`, which must be one caller. */
 async function listUses(name: string): Promise<readonly Use[]> {
   await flush();
-  const all = await Array.fromAsync(iterateCallers(node.host, rootNamespace));
+  const all = await toArray(iterateCallers(node.host, rootNamespace));
   const [caller, ...others] = all.filter(({ displayName }) => displayName === `token-${name}`);
   expect(others).toEqual([]);
-  return caller === undefined ? [] : await Array.fromAsync(iterateUsesOfCaller(node.host, caller));
+  return caller === undefined ? [] : await toArray(iterateUsesOfCaller(node.host, caller));
 }
 
 const describeUses = (uses: readonly Use[]): readonly string[] =>
@@ -138,7 +144,7 @@ test('records the capability and the spelling that the ACL checked, and no refus
     'update auth/token/create sudo',
     'update secret/data/a',
   ]);
-  expect(await Array.fromAsync(iterateUsesOfPath(node.host, rootScope, 'auth/approle/role/web'))).toHaveLength(1);
+  expect(await toArray(iterateUsesOfPath(node.host, rootScope, 'auth/approle/role/web'))).toHaveLength(1);
   expect(readEvidence(node.host, rootScope, await flush()).gaps).toEqual([]);
 });
 
@@ -227,12 +233,12 @@ test("a login uses its role and its secret ID, as the caller of the token's requ
   const { auth } = await write('auth/approle/login', { ...role, secret_id: secret?.['secret_id'] });
   await send(auth?.clientToken ?? '', 'read', 'auth/token/lookup-self');
   await flush();
-  const [login] = await Array.fromAsync(iterateUsesOfPath(node.host, rootScope, 'auth/approle/login'));
+  const [login] = await toArray(iterateUsesOfPath(node.host, rootScope, 'auth/approle/login'));
   expect(login).toMatchObject({
     credentialAccessor: secret?.['secret_id_accessor'],
     caller: { role: 'orders', entityId: auth?.entityId },
   });
-  expect(describeUses(await Array.fromAsync(iterateUsesOfCaller(node.host, login!.caller)))).toEqual([
+  expect(describeUses(await toArray(iterateUsesOfCaller(node.host, login!.caller)))).toEqual([
     'login auth/approle/login',
     'read auth/token/lookup-self',
   ]);
@@ -272,10 +278,8 @@ test("a flood of paths merges into its folder, outside the namespace's storage q
   const usage = await readUsage();
   for (let at = 0; at < 3_000; at++) node.host.uses.record(observe('paths', `kv/many/${at}`, scope));
   await waitUntil(async () => readEvidence(node.host, scope, await flush()).gaps.length === 0, 'an empty queue');
-  expect(await Array.fromAsync(iterateUsesBelow(node.host, scope, 'kv/many/'))).toHaveLength(1_001);
-  expect(describeUses(await Array.fromAsync(iterateUsesOfPath(node.host, scope, 'kv/many/2999')))).toEqual([
-    'read kv/many/*',
-  ]);
+  expect(await toArray(iterateUsesBelow(node.host, scope, 'kv/many/'))).toHaveLength(1_001);
+  expect(describeUses(await toArray(iterateUsesOfPath(node.host, scope, 'kv/many/2999')))).toEqual(['read kv/many/*']);
   expect(await readUsage()).toEqual(usage);
 });
 
@@ -294,7 +298,7 @@ test('a full share causes a gap only for its tenant, and deleting the namespace 
   expect(readEvidence(node.host, rootScope, flushed, { withDescendants: true }).gaps).toMatchObject([
     { reason: 'share-full' },
   ]);
-  expect(await Array.fromAsync(iterateCallers(node.host, noisy.id))).toHaveLength(100 - refused.length);
+  expect(await toArray(iterateCallers(node.host, noisy.id))).toHaveLength(100 - refused.length);
   await send(rootToken, 'delete', 'sys/namespaces/noisy');
   await waitUntil(async () => {
     node.clock.advance(minuteMs);
@@ -344,7 +348,7 @@ test('records nothing before the upgrade is finished, and records a use again af
   const read = async (): Promise<unknown> => {
     await old.ask({ operation: 'read', path: 'sys/mounts' });
     const { gaps } = readEvidence(host, rootScope, await flushOld());
-    const uses = await Array.fromAsync(iterateUsesOfPath(host, rootScope, 'sys/mounts'));
+    const uses = await toArray(iterateUsesOfPath(host, rootScope, 'sys/mounts'));
     return [uses.length, ...gaps.map(({ reason }) => reason)];
   };
   expect([await read(), host.uses.queue.units]).toEqual([[0, 'before-upgrade'], 0]);

@@ -362,13 +362,9 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   opened.defer(() => resourceCache.close());
   const { memberSealer } = dependencies.machine;
   const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
-  const features = {
-    consensus,
-    auditRoutes,
-    plugins: config,
-    members,
-    checkSeals: defineRegionSealCheck(dependencies),
-  };
+  const checkSeals = defineRegionSealCheck(dependencies);
+  const flushMembers: NodeContext['flushMembers'] = () => node.flushMembers();
+  const features = { consensus, auditRoutes, plugins: config, members, checkSeals, flushMembers };
   const host = new Host({
     ...dependencies,
     scheduler: new TurnScheduler(),
@@ -379,7 +375,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     environment: config.environment,
     random: createPooledRandom(),
     clusterId: config.clusterId,
-    features: (created) => registerFeatures(created, { ...features, flushMembers: () => node.flushMembers() }),
+    features: (created) => registerFeatures(created, features),
     loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
     logFault: (error, { requestId }) => logRequestFault(log, requestId, error),
   });
