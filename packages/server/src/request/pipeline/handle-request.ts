@@ -10,7 +10,7 @@ import { transactionAttemptsMax } from '../../limits.ts';
 import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
-import { consumeTokenUseOnFailure, type RequestProgressAtFailure } from './4-commit/token-uses.ts';
+import { consumeTokenUseOnFailure, type RequestProgressAtFailure, requireSpendableUse } from './4-commit/token-uses.ts';
 import type { RequestTrace } from '../../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
@@ -61,6 +61,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
+      requireSpendableUse(request.path, admitted.token);
       const chargeLogin = (): Promise<void> => chargeRoleQuota(subject.role ?? '');
       const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
       const outcome = await decideAndCommit(host, { request, admitted, deadline, number: attempt, ...hooks });

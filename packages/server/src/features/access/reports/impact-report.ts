@@ -2,10 +2,11 @@ import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identi
 import type { ImpactedUse, ImpactReport } from '@lockstep/contract/access-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { findMountById } from '@lockstep/engine-system/mount-table';
-import { type PermissionSource, readIdentity } from '../../../request/authenticate.ts';
+import { findValidToken, type PermissionSource, readIdentity } from '../../../request/authenticate.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import { isWithin } from '../../../request/scope.ts';
+import { identifyCaller } from '../../../request/uses/identify-caller.ts';
 import { listDescendants, listRelatives, type ReportBody, type ReportContext } from './context.ts';
 import { findConsumedObject, findConsumedPrefix } from './engine-objects.ts';
 import { findLoss, type Loss } from './evaluate-use.ts';
@@ -62,7 +63,7 @@ export async function reportImpact(
     const judge = createJudge(context, last, caller, hasTokens);
     for await (const use of iterateCallerUses(context, caller)) {
       const verdict = judge(use);
-      if (verdict === undefined || !isUseVisible(context, use)) continue;
+      if (verdict === undefined || !isUseVisible(context, use) || isOwnInspection(context, plan, use)) continue;
       found.add({ ...verdict, use, hasTokens });
       callerIds.add(caller.id);
     }
@@ -94,6 +95,13 @@ async function extendToChildTokens(context: ReportContext, { logins, roleChanges
         roleChanges.set(entityId, [...new Set([...(roleChanges.get(entityId) ?? []), ...changes])]);
     }
   }
+}
+
+/** Reports whether a use is the client's own listing of a mount that it removes. `plan --prune` always makes one. */
+function isOwnInspection({ host, call }: ReportContext, { removed }: Plan, use: Use): boolean {
+  if (use.capability !== 'list' || !removed.has(use.mount ?? '') || call.presentedToken === undefined) return false;
+  const token = findValidToken(host, call.presentedToken, call.now);
+  return token !== undefined && identifyCaller(token).id === use.caller.id;
 }
 
 /** Skips the callers whose paths, login and permissions depend on nothing that changes, without reading their uses. */

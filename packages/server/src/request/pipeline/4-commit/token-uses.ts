@@ -27,6 +27,15 @@ export async function consumeTokenUse(host: Host, token: Token, deadline: number
   );
 }
 
+/** The CLI requests this path before a deletion, for which a script may have created a token with a single use. */
+const impactPath = 'sys/access/impact';
+
+/** Refuses a limited-use token where it must not spend a use. Serving it for free would lift its limit. */
+export function requireSpendableUse(path: string, token: Token | undefined): void {
+  if (path === impactPath && token !== undefined && token.numUses > 0)
+    throw new LockstepError('failed-precondition', `${impactPath} does not accept a token with a use limit`);
+}
+
 /** How far a request got before it failed. */
 export interface RequestProgressAtFailure {
   readonly now: TimeMs;
@@ -71,8 +80,8 @@ function isClientError(error: unknown): boolean {
 
 /**
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
- * CLI's mount lookup are exempt.
+ * CLI's mount lookup are exempt. So is a refused impact check.
  */
 function isUseExempt({ path }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
-  return isPublic === true || path.startsWith('sys/internal/ui/mounts/');
+  return isPublic === true || path === impactPath || path.startsWith('sys/internal/ui/mounts/');
 }
