@@ -152,6 +152,11 @@ const methods: { readonly [O in Operation]: string } = {
   scan: 'GET',
 };
 
+/** Removes `/v1/` and the surrounding slashes from a path that a user typed. */
+export function normalizeApiPath(path: string): string {
+  return path.replace(/^\/*(v1\/)?/, '').replace(/(?<!\/)\/+$/, '');
+}
+
 async function call(
   { node, settings }: { readonly node: HttpNodeConnectionPool; readonly settings: ClientSettings },
   operation: Operation,
@@ -159,7 +164,7 @@ async function call(
   data: JsonObject,
 ): Promise<NodeResponse> {
   const takesBody = operation === 'write' || operation === 'patch';
-  const apiPath = path.replace(/^\/+/, '').replace(/^v1\//, '');
+  const apiPath = normalizeApiPath(path);
   const target = buildRequestTarget(apiPath, takesBody ? {} : { ...data, ...buildListQuery(operation) });
   const request = {
     method: methods[operation],

@@ -18,6 +18,7 @@ export const helpHeadings = {
   login: 'Log in:',
   paths: 'Call any API path:',
   configure: 'Configure access and engines:',
+  access: 'Review and end access:',
   start: 'Start nodes:',
   operate: 'Operate a cluster:',
   diagnose: 'Diagnose problems:',
@@ -201,6 +202,11 @@ export const commandGroups: readonly CommandGroup[] = [
     names: ['namespace'],
     section: 'configure',
     load: async ({ connect }) => (await import('./commands/namespace.ts')).buildNamespaceCommand(connect),
+  },
+  {
+    names: ['access'],
+    section: 'access',
+    load: async ({ connect }) => (await import('./commands/access.ts')).buildAccessCommand(connect),
   },
   {
     names: ['audit'],

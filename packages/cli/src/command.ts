@@ -65,3 +65,18 @@ export function command(name: string, summary: string, examples: readonly string
 export function getCommandPath(cmd: Command): string {
   return cmd.parent === null ? '' : `${getCommandPath(cmd.parent)} ${cmd.name()}`.trimStart();
 }
+
+/** Adds a group's first subcommand, whose name may be omitted: `access PATH` means `access show PATH`. */
+export function addDefaultCommand(group: Command, cmd: Command): Command {
+  // The group declares the argument too, for the help text and for completion.
+  for (const argument of cmd.registeredArguments) group.argument(`[${argument.name()}]`, argument.description);
+  const note = `\nThe default command is ${cmd.name()}. For its options, see lockstep ${group.name()} ${cmd.name()} --help.`;
+  return group.addCommand(cmd, { isDefault: true }).addHelpText('after', note);
+}
+
+/** Returns the subcommand that {@link addDefaultCommand} added. */
+export function findDefaultCommand(group: Command): Command | undefined {
+  const [first] = group.commands;
+  const [own, inner] = [group, first].map((cmd) => cmd?.registeredArguments[0]?.name());
+  return own !== undefined && own === inner ? first : undefined;
+}

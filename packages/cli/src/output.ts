@@ -47,6 +47,11 @@ export function formatPrintable(value: Json | undefined): string {
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
 }
 
+/** Replaces the characters of escape sequences, and keeps line breaks and tabs. */
+export function replaceControlCharacters(text: string): string {
+  return text.replaceAll(/(?![\n\t])[\p{Cc}\p{Cf}]/gu, '?');
+}
+
 export function toSortedRows(data: JsonObject): readonly TableRow[] {
   return Object.keys(data)
     .toSorted()

@@ -1,4 +1,5 @@
 import { CliConnectionError, CliEmptyResultError, CliError, CliTlsError, remoteErrorExitCode } from './failure.ts';
+import { replaceControlCharacters } from './output.ts';
 import type { ClientSettings } from './settings.ts';
 import { describeTokenSource } from './token-source.ts';
 
@@ -21,7 +22,7 @@ export function buildRequestFailure(
 ): CliError {
   const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
   const namespace = settings.namespace === '' ? '' : `Namespace: ${settings.namespace}\n`;
-  const message = `${namespace}${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
+  const message = `${namespace}${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${replaceControlCharacters(lines.join('\n'))}`;
   // Every 403 of the HTTP API has a reason. One without a reason comes from the gRPC port or from a proxy.
   const isForeign = status === 403 && code === '' && errors.length === 0;
   return new (status === 404 && errors.length === 0 ? CliEmptyResultError : CliError)(

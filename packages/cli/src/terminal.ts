@@ -3,6 +3,8 @@ export interface Terminal {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
   readonly isStdoutTty?: boolean;
+  /** True if stdin, stdout and stderr are all terminals, so that the user sees a question and can answer it. */
+  readonly isInteractive?: boolean;
   /** By default, input that is not UTF-8 is an error. */
   readonly readStdin: (decode?: (bytes: Buffer, source: string) => string) => Promise<string>;
   /** Prompts without echoing the input. Undefined if stdin is not a terminal. */

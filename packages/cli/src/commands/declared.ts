@@ -1,5 +1,8 @@
 import type { Command } from 'commander';
+import { countImpactedCallers } from '../access/impact.ts';
+import { formatCount } from '../access/report-text.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { requireConfirmation } from '../confirm.ts';
 import { exportClusterFile } from '../declarative/export.ts';
 import {
   type ClusterFileOptions,
@@ -8,19 +11,13 @@ import {
   listClusterFiles,
 } from '../declarative/file-options.ts';
 import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
-import {
-  applyPlanStep,
-  buildPlan,
-  getFullPath,
-  type Plan,
-  type PlanStep,
-  requirePossibleSteps,
-} from '../declarative/plan.ts';
+import { applyPlanStep, buildPlan, getFullPath, type PlanStep, requirePossibleSteps } from '../declarative/plan.ts';
 import { printPlan } from '../declarative/print-plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
+import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { readEngineTypes } from '../engine-types.ts';
-import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson } from '../output.ts';
@@ -35,41 +32,39 @@ interface ApplyOptions extends FileOptions {
   readonly force?: boolean;
 }
 
-const exitDrifted = 2;
 const keptAccessWarning =
   'Warning: undeclared resources that can grant policies were kept. Declare them, or delete them.\n';
 
 /** Builds the cluster file commands: `plan`, `apply`, `drift`, `export` and `schema`. */
 export function buildClusterFileCommands(connect: SessionFactory): readonly Command[] {
   return [
-    createFileCommand('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
-      const session = connect(self);
-      const { steps } = await showPlan(session, options, readClusterFileForPlan);
-      const lockout = await findCallerLockoutInPlan(session.api, steps);
-      if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
-      requirePossibleSteps(steps);
-    }),
+    createFileCommand('plan', 'show what apply would change, and which callers it would deny').action(
+      async (options: FileOptions, self: Command) => {
+        const session = connect(self);
+        const { steps } = await showPlan(session, options, 'plan');
+        const lockout = await findCallerLockoutInPlan(session.api, steps);
+        if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
+        requirePossibleSteps(steps);
+      },
+    ),
     createFileCommand('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
-        try {
-          const { steps, kept } = await showPlan(session, options, readClusterFileForPlan);
-          if (steps.length + kept.length > 0) session.exitWith(exitDrifted);
-        } catch (error) {
-          // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
-          // code 1 instead.
-          throw error instanceof CliError ? createLocalError(error.message, error.hint) : error;
-        }
+        await runCheck(session.exitWith, async () => {
+          const { steps, kept } = await showPlan(session, options, 'drift');
+          return steps.length + kept.length > 0 ? 'found' : 'none';
+        });
       },
     ),
     createFileCommand('apply', 'apply a cluster file; nothing is deleted without --prune')
-      .option('-y, --yes', 'delete without asking for confirmation')
+      .option('-y, --yes', 'do not ask before deleting resources, denying callers or re-enabling entities')
       .option('--force', 'apply the file even if it removes your own access')
       .action(async (options: ApplyOptions, self: Command) => {
         const session = connect(self);
-        const { steps, kept } = await showPlan(session, options);
+        const plan = await showPlan(session, options, 'apply');
+        const { steps, kept } = plan;
         requirePossibleSteps(steps);
-        await approvePlan(session, steps, options);
+        await approvePlan(session, plan, options);
         await applyPlanSteps(session, steps);
         if (kept.some(({ grantsPolicies }) => grantsPolicies)) session.terminal.printError(keptAccessWarning);
         await verifyChanges(session, steps);
@@ -115,16 +110,18 @@ function createFileCommand(name: string, summary: string): Command {
 async function showPlan(
   session: CommandSession,
   { prune, acceptLoss: acceptedLosses = [], ...files }: FileOptions,
-  read = readClusterFile,
-): Promise<Plan> {
+  purpose: 'plan' | 'drift' | 'apply',
+): Promise<ReviewedPlan> {
   const { api, terminal } = session;
   if (acceptedLosses.length > 0 && prune !== true) throw createLocalError('--accept-loss requires --prune');
+  const read = purpose === 'apply' ? readClusterFile : readClusterFileForPlan;
   const declared = read(listClusterFiles(files), terminal.environment);
   await requireCurrentNamespace(api);
   await warnAboutOlderServer(session);
   const plan = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
-  await printPlan(session, plan);
-  return plan;
+  const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
+  printPlan(session, reviewed);
+  return reviewed;
 }
 
 async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api' | 'terminal'>): Promise<void> {
@@ -143,12 +140,12 @@ async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api
 }
 
 /**
- * Throws if the plan would lock the caller out and `--force` is not set, or if it deletes resources without
- * confirmation.
+ * Throws if the plan would lock the caller out and `--force` is not set, or if it deletes resources, denies callers
+ * or re-enables entities without confirmation.
  */
 async function approvePlan(
   { api, terminal }: CommandSession,
-  steps: readonly PlanStep[],
+  { steps, impact }: ReviewedPlan,
   { yes, force }: ApplyOptions,
 ): Promise<void> {
   const lockout = force === true ? undefined : await findCallerLockoutInPlan(api, steps);
@@ -157,15 +154,15 @@ async function approvePlan(
       lockout,
       'Nothing was changed. Correct the file, apply it as another administrator, or pass --force.',
     );
-  const count = steps.filter(({ kind }) => kind === 'delete').length;
-  if (count === 0 || yes === true) return;
-  const resources = count === 1 ? '1 resource' : `${count} resources`;
-  const answer = await terminal.prompt?.(`Delete ${resources}? Type yes to continue: `);
-  if (answer?.trim() !== 'yes')
-    throw createLocalError(
-      `the deletion of ${resources} was not confirmed`,
-      'Nothing was changed. In a script, pass --yes.',
-    );
+  const deleted = steps.filter(({ kind }) => kind === 'delete').length;
+  const denied = countImpactedCallers(impact);
+  const reenabled = steps.filter(({ reenables }) => reenables).length;
+  const actions = [
+    ...(deleted === 0 ? [] : [`delete ${formatCount(deleted, 'resource')}`]),
+    ...(denied === 0 ? [] : [`deny ${formatCount(denied, 'caller')}`]),
+    ...(reenabled === 0 ? [] : [`re-enable ${formatCount(reenabled, 'disabled entity', 'disabled entities')}`]),
+  ];
+  if (actions.length > 0 && yes !== true) await requireConfirmation(terminal, actions.join(' and '));
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatJson, formatValue, printResponse, printKeys } from '../output.ts';
@@ -39,15 +40,21 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
         printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
       },
     );
-  const remove = command('delete', 'delete any path', ['lockstep delete pki/roles/web'])
+  return [read, write, patch(connect), ...listCommands(connect), remove(connect), pathHelp(connect)];
+}
+
+function remove(connect: SessionFactory): Command {
+  return addImpactOptions(command('delete', 'delete any path', ['lockstep delete pki/roles/web']))
     .argument('<path>')
     .argument('[key=value...]', 'parameters')
-    .action(async (path: string, args: string[], _options: object, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response = await api.call('delete', path, await parseKeyValues(args, terminal.readStdin));
+    .action(async (path: string, args: string[], options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const parameters = await parseKeyValues(args, terminal.readStdin);
+      if (!(await approveChange(session, { operation: 'delete', path }, options))) return;
+      const response = await api.call('delete', path, parameters);
       printResponse(terminal, response, { format, done: `Success! Data deleted (if it existed) at: ${path}` });
     });
-  return [read, write, patch(connect), ...listCommands(connect), remove, pathHelp(connect)];
 }
 
 function listCommands(connect: SessionFactory): readonly Command[] {

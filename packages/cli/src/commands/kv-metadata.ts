@@ -1,6 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, toSortedRows, formatTable, formatPrintable } from '../output.ts';
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
@@ -22,7 +23,7 @@ export function buildKvMetadataCommand(connect: SessionFactory): Command {
     .addCommand(get(connect))
     .addCommand(put(connect))
     .addCommand(patch(connect))
-    .addCommand(remove(connect));
+    .addCommand(addImpactOptions(remove(connect)));
 }
 
 function get(connect: SessionFactory): Command {
@@ -105,9 +106,11 @@ function buildFields(options: PutOptions): { [name: string]: Json } {
 function remove(connect: SessionFactory): Command {
   return createKvSubcommand('delete', 'permanently delete a secret and all its versions', [
     'lockstep kv metadata delete secret/app/db',
-  ]).action(async (path: string, options: KvMountOption, self: Command) => {
+  ]).action(async (path: string, options: KvMountOption & ImpactOptions, self: Command) => {
     const session = connect(self);
-    const response = await session.api.call('delete', await resolveKvV2Path(session, 'metadata', path, options));
+    const target = await resolveKvV2Path(session, 'metadata', path, options);
+    if (!(await approveChange(session, { operation: 'delete', path: target }, options))) return;
+    const response = await session.api.call('delete', target);
     printResponse(session.terminal, response, {
       format: session.format,
       done: `Success! Data deleted (if it existed) at: ${path}`,

@@ -3,7 +3,9 @@ import { FormatError, toVariables } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { Command } from 'commander';
 import { getObjectField } from '@lockstep/contract/json';
+import type { Change } from '../access/impact.ts';
 import type { NodeResponse } from '../api.ts';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { parseKeyValues, parseSecretFile } from '../key-values.ts';
@@ -25,9 +27,9 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .addCommand(patch(connect))
     .addCommand(get(connect))
     .addCommand(list(connect))
-    .addCommand(remove(connect))
+    .addCommand(addImpactOptions(remove(connect)))
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
-    .addCommand(versionsCommand(connect, 'destroy', 'permanently remove the data of versions'))
+    .addCommand(addImpactOptions(versionsCommand(connect, 'destroy', 'permanently remove the data of versions')))
     .addCommand(buildKvRollbackCommand(connect))
     .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
@@ -146,21 +148,26 @@ function list(connect: SessionFactory): Command {
     });
 }
 
+interface VersionOptions extends KvMountOption, ImpactOptions {
+  readonly versions?: readonly number[];
+}
+
 function remove(connect: SessionFactory): Command {
   return createKvSubcommand('delete', 'mark versions as deleted (default: the latest)', [
     'lockstep kv delete secret/app/db',
     'lockstep kv delete -versions=1,2 secret/app/db',
   ])
     .option('--versions <numbers>', 'separated by commas', parseVersionList)
-    .action(async (path: string, options: KvMountOption & { readonly versions?: readonly number[] }, self: Command) => {
+    .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);
       const done = `Success! Data deleted (if it existed) at: ${path}`;
-      const response =
-        options.versions === undefined
-          ? await session.api.call('delete', (await resolveKvLocation(session, path, options)).path('data'))
-          : await session.api.call('write', await resolveKvV2Path(session, 'delete', path, options), {
-              versions: options.versions,
-            });
+      const { versions } = options;
+      const change: Change =
+        versions === undefined
+          ? { operation: 'delete', path: (await resolveKvLocation(session, path, options)).path('data') }
+          : { operation: 'write', path: await resolveKvV2Path(session, 'delete', path, options), fields: { versions } };
+      if (!(await approveChange(session, change, options))) return;
+      const response = await session.api.call(change.operation, change.path, change.fields);
       printResponse(session.terminal, response, { format: session.format, done });
     });
 }
@@ -168,11 +175,12 @@ function remove(connect: SessionFactory): Command {
 function versionsCommand(connect: SessionFactory, name: 'undelete' | 'destroy', summary: string): Command {
   return createKvSubcommand(name, summary, [`lockstep kv ${name} -versions=1,2 secret/app/db`])
     .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
-    .action(async (path: string, options: KvMountOption & { readonly versions: readonly number[] }, self: Command) => {
+    .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);
-      const response = await session.api.call('write', await resolveKvV2Path(session, name, path, options), {
-        versions: options.versions,
-      });
+      const target = await resolveKvV2Path(session, name, path, options);
+      const change: Change = { operation: 'write', path: target, fields: { versions: options.versions } };
+      if (name === 'destroy' && !(await approveChange(session, change, options))) return;
+      const response = await session.api.call('write', target, change.fields);
       printResponse(session.terminal, response, { format: session.format, done: `Success! Data written to: ${path}` });
     });
 }

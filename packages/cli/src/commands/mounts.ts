@@ -2,6 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -150,11 +151,14 @@ function buildMountConfig(options: EnableOptions): JsonObject {
 
 function disable(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} disable ${category.examples.at}`;
-  return command('disable', 'disable a mount and delete all its data', [example])
+  return addImpactOptions(command('disable', 'disable a mount and delete all its data', [example]))
     .argument('<path>')
-    .action(async (path: string, _options: object, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response = await api.call('delete', `${category.api}/${path.replace(/\/+$/, '')}`);
+    .action(async (path: string, options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const entry = `${category.api}/${path.replace(/\/+$/, '')}`;
+      if (!(await approveChange(session, { operation: 'delete', path: entry }, options))) return;
+      const response = await api.call('delete', entry);
       printResponse(terminal, response, {
         format,
         done: `Success! Disabled the ${category.label} (if it existed) at: ${path}`,

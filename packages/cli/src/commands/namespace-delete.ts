@@ -3,13 +3,14 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { readIfExists } from '../declarative/kinds/resource-handler.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { locateNamespace, parseDescendantPath } from '../namespaces.ts';
 import { formatJson, formatValue } from '../output.ts';
 
-interface DeleteOptions {
+interface DeleteOptions extends ImpactOptions {
   readonly wait: boolean;
   readonly force?: boolean;
 }
@@ -20,14 +21,18 @@ const pollMsInitial = 50;
 
 /** Builds the `lockstep namespace delete` command. */
 export function buildNamespaceDeleteCommand(connect: SessionFactory): Command {
-  return command('delete', 'delete a namespace with all its secrets, and revoke its tokens and leases', [
+  const cmd = command('delete', 'delete a namespace with all its secrets, and revoke its tokens and leases', [
     'lockstep namespace delete shop/staging',
-  ])
+  ]);
+  return addImpactOptions(cmd)
     .argument('<path>', 'relative to the current namespace; it must have no child namespaces')
     .option('--no-wait', 'return once the deletion has started')
     .option('--force', 'finish a deletion without revoking its remaining leases; their credentials stay valid')
     .action(async (path: string, options: DeleteOptions, self: Command) => {
-      await deleteNamespace(connect(self), path, options);
+      const session = connect(self);
+      const { parent, entry } = locateNamespace(session.api, path);
+      if (await approveChange({ ...session, api: parent }, { operation: 'delete', path: entry }, options))
+        await deleteNamespace(session, path, options);
     });
 }
 

@@ -1,6 +1,7 @@
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { listIfAny } from '../api.ts';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
@@ -175,12 +176,16 @@ function resourceCommand(
   connect: SessionFactory,
   { name, summary, argument, operation, path }: ResourceCommandSpec,
 ): Command {
-  return pkiSubcommand(name, summary)
+  const cmd = pkiSubcommand(name, summary);
+  return (operation === 'delete' ? addImpactOptions(cmd) : cmd)
     .argument(`<${argument}>`)
     .option('--field <name>', 'print only this field')
-    .action(async (input: string, options: PkiOptions, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response = await api.call(operation, `${options.mount}/${path(input)}`);
+    .action(async (input: string, options: PkiOptions & ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const target = `${options.mount}/${path(input)}`;
+      if (operation === 'delete' && !(await approveChange(session, { operation, path: target }, options))) return;
+      const response = await api.call(operation, target);
       printResponse(terminal, response, { format, field: options.field, done: 'Success!' });
     });
 }

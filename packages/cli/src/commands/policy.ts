@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, printKeys, formatValue, formatTable, type TableRow } from '../output.ts';
 import { explainLoginFailures } from './auth-explain.ts';
@@ -11,18 +12,6 @@ const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** Builds the `lockstep policy` command, which manages ACL policies. */
 export function buildPolicyCommand(connect: SessionFactory, test: Command): Command {
-  const write = command('write', 'create or replace a policy', [
-    'lockstep policy write web web.hcl',
-    'cat web.hcl | lockstep policy write web -',
-  ])
-    .argument('<name>')
-    .argument('<file>', 'HCL or JSON; - reads stdin')
-    .action(async (name: string, file: string, _options: object, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const policy = await readFileOrStdin(file, terminal.readStdin);
-      const response = await api.call('write', `sys/policies/acl/${name}`, { policy });
-      printResponse(terminal, response, { format, done: `Success! Uploaded policy: ${name}` });
-    });
   const read = command('read', 'print a policy', ['lockstep policy read web'])
     .argument('<name>')
     .action(async (name: string, _options: object, self: Command) => {
@@ -36,13 +25,6 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
     const { api, format, terminal } = connect(self);
     printKeys(terminal, await api.call('list', 'sys/policies/acl'), format);
   });
-  const remove = command('delete', 'delete a policy', ['lockstep policy delete web'])
-    .argument('<name>')
-    .action(async (name: string, _options: object, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response = await api.call('delete', `sys/policies/acl/${name}`);
-      printResponse(terminal, response, { format, done: `Success! Deleted policy: ${name}` });
-    });
   const explain = command(
     'explain',
     'explain why a request was denied, and suggest the narrowest rule that would allow it',
@@ -60,12 +42,43 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
     'lockstep policy test web.test.hcl',
     'lockstep token create -orphan -policy=web',
   ])
-    .addCommand(write)
+    .addCommand(addImpactOptions(write(connect)))
     .addCommand(read)
     .addCommand(list)
-    .addCommand(remove)
+    .addCommand(addImpactOptions(remove(connect)))
     .addCommand(explain)
     .addCommand(test);
+}
+
+function write(connect: SessionFactory): Command {
+  return command('write', 'create or replace a policy', [
+    'lockstep policy write web web.hcl',
+    'lockstep policy write -dry-run web web.hcl',
+    'cat web.hcl | lockstep policy write web -',
+  ])
+    .argument('<name>')
+    .argument('<file>', 'HCL or JSON; - reads stdin')
+    .action(async (name: string, file: string, options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const path = `sys/policies/acl/${name}`;
+      const fields = { policy: await readFileOrStdin(file, terminal.readStdin) };
+      if (!(await approveChange(session, { operation: 'write', path, fields }, options))) return;
+      const response = await api.call('write', path, fields);
+      printResponse(terminal, response, { format, done: `Success! Uploaded policy: ${name}` });
+    });
+}
+
+function remove(connect: SessionFactory): Command {
+  return command('delete', 'delete a policy', ['lockstep policy delete web'])
+    .argument('<name>')
+    .action(async (name: string, options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const path = `sys/policies/acl/${name}`;
+      if (!(await approveChange(session, { operation: 'delete', path }, options))) return;
+      printResponse(terminal, await api.call('delete', path), { format, done: `Success! Deleted policy: ${name}` });
+    });
 }
 
 /** Formats a denial: the reason, the token and matching rules, and a suggested rule. */

@@ -1,6 +1,6 @@
 import type { Argument, Command, Option } from 'commander';
 import { createApiClient } from '../api.ts';
-import { getCommandPath } from '../command.ts';
+import { findDefaultCommand, getCommandPath } from '../command.ts';
 import { listContextNames } from '../contexts.ts';
 import { CliError } from '../failure.ts';
 import { listGlobalOptions } from '../global-options.ts';
@@ -70,7 +70,7 @@ function parseLine(program: Command, words: readonly string[]): ParsedLine {
 function listOptions(cmd: Command): readonly Option[] {
   // A group such as `kv` passes the global options on to its commands.
   const inherited = cmd.parent !== null && cmd.commands.length > 0 ? listOptions(cmd.parent) : listGlobalOptions(cmd);
-  return [...cmd.options, ...inherited];
+  return [...(findDefaultCommand(cmd) ?? cmd).options, ...inherited];
 }
 
 async function findCandidates(line: ParsedLine, current: string, terminal: Terminal): Promise<Candidates> {
@@ -86,8 +86,11 @@ async function findCandidates(line: ParsedLine, current: string, terminal: Termi
     const dashes = current.startsWith('--') ? '--' : '-';
     return listOptions(cmd).map((option) => `${dashes}${option.name()}\t${option.description}`);
   }
-  if (cmd.commands.length > 0 && argumentCount === 0)
-    return cmd.commands.map((inner) => `${inner.name()}\t${inner.summary()}`);
+  if (cmd.commands.length > 0 && argumentCount === 0) {
+    const implied = findDefaultCommand(cmd);
+    const others = implied === undefined ? [] : await findCandidates({ ...line, cmd: implied }, current, terminal);
+    return [...cmd.commands.map((inner) => `${inner.name()}\t${inner.summary()}`), ...(others === files ? [] : others)];
+  }
   const last = cmd.registeredArguments.at(-1);
   const argument = cmd.registeredArguments[argumentCount] ?? (last?.variadic === true ? last : undefined);
   const values = argument === undefined ? [] : await listArgumentValues(line, { argument, current }, terminal);
@@ -117,8 +120,10 @@ async function listArgumentValues(
   const environment = { VAULT_CLIENT_TIMEOUT: timeoutDefault, ...terminal.environment };
   const api = createApiClient(resolveClientSettings(options, { ...terminal, environment })).forLookup();
   if (/^(read|write|patch|list|scan|delete|path-help)$/.test(path)) return await listApiPaths(api, current);
-  if (path.startsWith('kv ')) return await listKvPaths(api, current, options.mount);
-  if (/^policy (read|write|delete)$/.test(path)) return await listKeys(api, 'sys/policies/acl');
+  if (path.startsWith('kv ') || path === 'access outdated') return await listKvPaths(api, current, options.mount);
+  if (path === 'access show')
+    return (await Promise.all([listKvPaths(api, current), listKeys(api, 'identity/entity/name')])).flat();
+  if (/^(policy (read|write|delete)|access tighten)$/.test(path)) return await listKeys(api, 'sys/policies/acl');
   if (/^pki (issue|sign|role \w+)$/.test(path)) return await listKeys(api, `${options.mount ?? 'pki'}/roles`);
   if (!/^(secrets|auth) (tune|move|disable)$/.test(path)) return [];
   const mounts = (await listMounts(api)).filter((mount) => mount.path.startsWith('auth/') === path.startsWith('auth'));

@@ -218,7 +218,7 @@ objects: { transit/keys/a: {}, /database/roles/web: { db_name: shop } }`;
 });
 
 test.each([
-  ["a field under Vault's older name", 'auth/older/role/a: { VALUE }', 'token_policies: a', 'policies: b'],
+  ["a field under Vault's older name", 'auth/older/role/a: { VALUE }', 'token_policies: a', 'policies: default'],
   ['an empty list, which reads as null', 'auth/older/role/b: { secret_id_bound_cidrs: VALUE }', '[]', '[127.0.0.1/32]'],
   ["a transit key's setting", 'changing/keys/a: { type: aes256-gcm96, auto_rotate_period: VALUE }', '24h', '48h'],
 ])('a change of %s is found and applied', async (_, object, first, second) => {

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diffFields, type FieldDifference } from '@lockstep/contract/diff-fields';
+import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
@@ -29,6 +29,8 @@ export interface PlanStep {
   readonly isIrreplaceable?: boolean;
   /** The reasons why the cluster cannot make this change. */
   readonly obstacles?: readonly string[];
+  /** True if the change lets a disabled entity log in again. */
+  readonly reenables?: boolean;
 }
 
 export interface Plan {
@@ -142,7 +144,22 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
   const differences = getComparator(declared)(current, fields);
   if (differences.length === 0) return undefined;
   const obstacles = await listImpossibleChanges(api, declared, differences);
-  return { path, kind: 'change', differences, declared, obstacles };
+  return {
+    path,
+    kind: 'change',
+    differences,
+    declared,
+    obstacles,
+    reenables: reenablesEntity(path, current, differences),
+  };
+}
+
+/** Removing an alias counts too, because the alias's next login creates a new entity. */
+function reenablesEntity(path: string, current: JsonObject, differences: readonly FieldDifference[]): boolean {
+  if (!path.startsWith('identity/entity/') || current['disabled'] !== true) return false;
+  return differences.some(
+    ({ field, now, wanted }) => field === 'disabled' || (field === 'aliases' && !isEquivalent(wanted, now ?? {})),
+  );
 }
 
 function getComparator({ kind }: DeclaredResource): typeof diffFields {

@@ -164,7 +164,8 @@ test('a plan has deletions last with what they lose, and totals', async () => {
   await cluster.write('team/sys/policies/acl/old', { policy: 'path "a" { capabilities = ["read"] }' });
   const file = { policies: { new: 'path "a" { capabilities = ["read"] }' }, objects: { 'auth/people/users/new': {} } };
   const line = '--ns team --prune --accept-loss auth/people/users/gone';
-  expect((await cluster.lockstep(`plan ${line}`, file)).out).toBe(`+ sys/policies/acl/new
+  const { out } = await cluster.lockstep(`plan ${line}`, file);
+  expect(out.replaceAll(/[\d-]{10} \d\d:\d\d/g, 'TIME')).toBe(`+ sys/policies/acl/new
     policy: n/a → path "a" { capabilities = ["read"] }
 + auth/people/users/new
 ? auth/people/users/kept
@@ -173,6 +174,8 @@ test('a plan has deletions last with what they lose, and totals', async () => {
     loses passwords
 - sys/policies/acl/old
     loses the access that it gives to existing tokens
+
+Impact: no recorded use would be denied (TIME to TIME UTC, no gaps).
 
 Plan: 2 to create, 0 to change, 2 to delete, 1 undeclared but kept.
 `);

@@ -1,0 +1,65 @@
+import type { Command } from 'commander';
+import { normalizeApiPath } from '../api.ts';
+import type { CommandSession } from '../command.ts';
+import { requireConfirmation } from '../confirm.ts';
+import { type CheckResult, createLocalError, runCheck } from '../failure.ts';
+import { formatJson } from '../output.ts';
+import { type Change, countImpactedCallers, formatImpact, type Impact, readImpact } from './impact.ts';
+import { tableRowsDefault } from './read-report.ts';
+import { resolveLimit } from './report-command.ts';
+import { formatCount } from './report-text.ts';
+
+export interface ImpactOptions {
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/**
+ * Shows on stderr which callers a change would deny. If there are any, it asks for confirmation, but only on a terminal:
+ * scripts that were written for Vault expect no question.
+ *
+ * @returns False after a dry run.
+ * @throws {CliError} If the user declines.
+ */
+export async function approveChange(session: CommandSession, change: Change, options: ImpactOptions): Promise<boolean> {
+  const { api, terminal, settings } = session;
+  if (settings.preview !== undefined) return true;
+  const changes = [{ ...change, path: normalizeApiPath(change.path) }];
+  if (options.dryRun === true) {
+    await printDryRun(session, changes);
+    return false;
+  }
+  const mode = terminal.environment['LOCKSTEP_IMPACT'] || (terminal.isInteractive === true ? 'confirm' : 'warn');
+  if (mode === 'off') return true;
+  if (mode !== 'confirm' && mode !== 'warn') throw createLocalError('LOCKSTEP_IMPACT must be confirm, warn or off');
+  const impact = await readImpact(api, changes, tableRowsDefault);
+  const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && classifyImpact(impact) === 'none');
+  if (!isQuiet) terminal.printError(formatImpact(impact, changes));
+  const count = countImpactedCallers(impact);
+  if (count > 0 && mode === 'confirm' && options.yes !== true)
+    await requireConfirmation(terminal, `deny ${formatCount(count, 'caller')}`);
+  return true;
+}
+
+/** Adds the options of {@link approveChange} to a command. */
+export function addImpactOptions(cmd: Command): Command {
+  return cmd
+    .option('--dry-run', 'only show who would be denied; exit with 2 if anyone would, or 3 if that is not known')
+    .option('-y, --yes', 'do not ask for confirmation if callers would be denied');
+}
+
+function classifyImpact(impact: Impact): CheckResult {
+  if (impact.kind !== 'checked') return 'unknown';
+  const { report } = impact;
+  if (report.caller_count > 0) return 'found';
+  return report.evidence.is_complete && !report.is_restricted && report.unevaluated.length === 0 ? 'none' : 'unknown';
+}
+
+async function printDryRun(session: CommandSession, changes: readonly Change[]): Promise<void> {
+  await runCheck(session.exitWith, async () => {
+    const impact = await readImpact(session.api, changes, resolveLimit(session));
+    if (impact.kind !== 'checked') throw createLocalError(`cannot check the impact: ${impact.reason}`);
+    session.terminal.print(session.format === 'json' ? formatJson(impact.report) : formatImpact(impact, changes));
+    return classifyImpact(impact);
+  });
+}

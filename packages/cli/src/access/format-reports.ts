@@ -1,0 +1,196 @@
+import type {
+  Page,
+  PathReport,
+  PolicyAssignment,
+  PrincipalReport,
+  Report,
+  ReportedUse,
+  TightenReport,
+  UnusedObject,
+  UnusedReport,
+} from '@lockstep/contract/access-reports';
+import {
+  callerColumns,
+  type Columns,
+  formatCount,
+  formatEvidence,
+  formatLines,
+  formatName,
+  formatReference,
+  formatSection,
+  formatTime,
+} from './report-text.ts';
+
+/** Formats who can use a path, and who did. */
+export function formatPathReport(report: PathReport): string {
+  const { can, did, current_version: current } = report;
+  const name = report.namespace + report.display_path;
+  return [
+    formatLines([
+      `${name}: ${formatCount(can.total, 'principal')} with access; ${summarizeUses(did)}${qualify(report)}.`,
+      describePath(report),
+      current === null || current.not_read_by.total === 0
+        ? ''
+        : `No read of version ${current.version} is recorded for ${formatCount(current.not_read_by.total, 'earlier reader')}. See lockstep access outdated.`,
+    ]),
+    formatSection('Who did', did, buildUseColumns(name)),
+    formatSection('Who can', can, {
+      Principal: ({ principal }) => formatReference(principal),
+      Capabilities: ({ capabilities }) => capabilities.join(','),
+      Through: ({ rules }) => rules.map(formatAssignment).join('; '),
+      Rule: ({ rules }) => [...new Set(rules.map(({ rule }) => rule))].join('; '),
+      'Depends on': ({ conditions }) => conditions.join(','),
+    }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+/** Formats the callers that are not known to have read a secret's current version. */
+export function formatOutdatedReaders(report: PathReport, current: NonNullable<PathReport['current_version']>): string {
+  const { version, created, not_read_by: readers } = current;
+  const name = report.namespace + report.display_path;
+  const subject = `version ${version} of ${name}, written ${formatTime(created)}`;
+  const answer =
+    readers.total === 0
+      ? `Every recorded reader has read ${subject}`
+      : `${formatCount(readers.total, 'caller has', 'callers have')} no recorded read of ${subject}`;
+  return [
+    formatLines([`${answer}${qualify(report)}.`, describePath(report)]),
+    formatSection('Outdated readers', readers, { ...buildUseColumns(name), Capability: () => '' }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+/** Formats what a principal can do, has done and holds. */
+export function formatPrincipalReport(report: PrincipalReport): string {
+  const { principal, logins, policies, did, holds } = report;
+  const held = ['group', 'policy'].includes(principal.kind) ? '' : `${formatCount(holds.total, 'live credential')}; `;
+  return [
+    formatLines([
+      `${formatReference(principal)}${report.is_disabled ? ' (disabled)' : ''}: ${held}${summarizeUses(did)}${qualify(report)}.`,
+      `Path: ${principal.namespace}${principal.path} (matched by ${report.matched_by})`,
+      ...logins.map(({ auth_mount: mount, name }) => `Login: ${name} at ${mount}`),
+    ]),
+    formatSection('Holds', holds, {
+      Kind: ({ kind }) => kind,
+      Name: ({ name }) => name,
+      Path: ({ namespace, path, id }) => namespace + path.replace(id, ''),
+      Expires: ({ expires }) => formatTime(expires) || 'never',
+      'Handed over': (holding) => (holding.handed_over === true ? 'yes' : ''),
+      ID: ({ id }) => id,
+    }),
+    formatSection('Has done', did, buildUseColumns()),
+    formatSection('Members', report.members, {
+      Principal: (member) => formatReference(member.principal),
+      Through: ({ through }) => through.map(formatReference).join(' > '),
+    }),
+    formatSection('Groups', report.groups, {
+      Group: ({ group }) => formatName(group),
+      Through: ({ through }) => through.map(formatReference).join(' > '),
+    }),
+    formatSection('Policies', policies, {
+      Policy: ({ policy, exists }) => `${formatName(policy)}${exists ? '' : ' (does not exist)'}`,
+      Through: (assignment) => listSteps(assignment).join(' > '),
+    }),
+    formatSection('Can do', report.can, {
+      Rule: ({ policy, rule }) => policy.namespace + rule,
+      Capabilities: ({ capabilities }) => capabilities.join(','),
+      Policy: ({ policy }) => formatName(policy),
+      'Depends on': ({ conditions }) => conditions.join(','),
+    }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+const unusedTitles = [
+  ['secret', 'Secrets'],
+  ['role', 'Login roles and users'],
+  ['engine-role', 'Roles of secrets engines'],
+  ['secret-id', 'Secret IDs'],
+  ['policy', 'Policies'],
+  ['entity', 'Entities'],
+] as const;
+
+const unusedColumns: Columns<UnusedObject> = {
+  Name: ({ kind, namespace, name, path }) => namespace + (kind.endsWith('role') ? path : name),
+  Role: ({ kind, path }) => (kind === 'secret-id' ? path : ''),
+  Status: ({ status }) => status,
+  'Last used': ({ last_used: time }) => formatTime(time),
+  Created: ({ created }) => formatTime(created),
+};
+
+/** @param kind - The one list that was requested. The totals of the others are meaningless. */
+export function formatUnusedReport(report: UnusedReport, kind: string | undefined): string {
+  const { unused, missing_policies: missing } = report;
+  const count = Object.values(unused).reduce((sum, { total }) => sum + total, 0);
+  const objects = `${formatCount(count, 'object')} without a recorded use`;
+  const references = `${formatCount(missing.total, 'reference')} to a policy that does not exist`;
+  const answer = kind === undefined ? `${objects}; ${references}` : kind === 'missing-policy' ? references : objects;
+  return [
+    formatLines([`${answer}${qualify(report)}.`]),
+    ...unusedTitles.map(([name, title]) => formatSection(title, unused[name], unusedColumns)),
+    formatSection('Policies that do not exist', missing, {
+      Policy: ({ policy }) => policy,
+      'Named by': ({ named_by: owner }) => formatReference(owner),
+    }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+/** Formats everything but the proposed policy. */
+export function formatTightenNotes(report: TightenReport): string {
+  const answer = report.is_changed ? 'grants more than' : 'cannot be narrowed to';
+  return [
+    formatLines([
+      `The policy ${report.name} ${answer} the recorded uses of ${formatCount(report.caller_count, 'caller')}${qualify(report)}. Nothing was written.`,
+    ]),
+    formatSection('Rules', report.rules, {
+      Rule: ({ rule }) => rule,
+      Action: ({ action }) => action,
+      Reason: ({ reason }) => reason,
+    }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+export function formatUsedPath({ namespace, display_path: path, is_merged: isMerged }: ReportedUse): string {
+  return `${namespace}${path}${isMerged ? ' (possibly)' : ''}`;
+}
+
+/** @param subject - The report's own path, which the rows do not repeat. */
+function buildUseColumns(subject?: string): Columns<ReportedUse> {
+  return {
+    'Last used': ({ last_used: time }) => formatTime(time),
+    Capability: ({ capability }) => capability,
+    Path: (use) => (formatUsedPath(use) === subject ? '' : formatUsedPath(use)),
+    ...callerColumns,
+    Address: ({ address }) => address,
+  };
+}
+
+function summarizeUses({ items: [latest], total }: Page<ReportedUse>): string {
+  if (latest === undefined) return 'no recorded use';
+  return `${formatCount(total, 'recorded use')}, the last at ${formatTime(latest.last_used)}`;
+}
+
+/** Qualifies a report's first line, because a reader may stop there. */
+function qualify({ evidence, is_restricted: isRestricted }: Report): string {
+  const limits = [
+    ...(evidence.is_complete ? [] : ['the record has gaps']),
+    ...(isRestricted ? ['your token may not see everything'] : []),
+  ];
+  return limits.length === 0 ? '' : ` (${limits.join(', and ')})`;
+}
+
+function describePath({ namespace, path, target }: PathReport): string {
+  const notes = { secret: '', path: '', folder: ' and all paths below it', 'missing-secret': ' (no such secret)' };
+  return `Path: ${namespace}${path}${notes[target]}`;
+}
+
+function formatAssignment(assignment: PolicyAssignment): string {
+  return [...listSteps(assignment), formatReference(assignment.policy)].join(' > ');
+}
+
+function listSteps({ role, groups }: PolicyAssignment): readonly string[] {
+  return [...(role === null ? [] : [role]), ...groups].map(formatReference);
+}

@@ -1,0 +1,87 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
+import type { ApiClient } from '../api.ts';
+import { CliConnectionError, CliError } from '../failure.ts';
+import { formatUsedPath } from './format-reports.ts';
+import { readReport } from './read-report.ts';
+import {
+  callerColumns,
+  formatCount,
+  formatEvidence,
+  formatLines,
+  formatPeriod,
+  formatSection,
+  formatTime,
+} from './report-text.ts';
+
+/** A change without secret values. */
+export type Change = Omit<ProposedChange, 'fields'> & { readonly fields?: JsonObject };
+
+export type Impact =
+  | { readonly kind: 'checked'; readonly report: ImpactReport }
+  /** `unsupported` means that the server is Vault or OpenBao. */
+  | { readonly kind: 'failed' | 'unsupported'; readonly reason: string };
+
+const impactPath = 'sys/access/impact';
+
+/** Asks which recorded uses the changes would deny, and returns at most `limit`. Throws only if it cannot connect. */
+export async function readImpact(api: ApiClient, changes: readonly Change[], limit: number): Promise<Impact> {
+  try {
+    if (!(await isLockstep(api))) return { kind: 'unsupported', reason: 'the server is not Lockstep' };
+    const query = { operation: 'write', path: impactPath, fields: { changes }, limit } as const;
+    return { kind: 'checked', report: await readReport<ImpactReport>(api, query) };
+  } catch (error) {
+    if (!(error instanceof CliError) || error instanceof CliConnectionError) throw error;
+    return {
+      kind: 'failed',
+      reason: error.status === 403 ? `the token may not use ${impactPath}` : summarizeFailure(error),
+    };
+  }
+}
+
+/** Asks without the token, because Vault counts a request to an unknown path against a token's use limit. */
+async function isLockstep(api: ApiClient): Promise<boolean> {
+  const { data = {} } = await api.forLookup().withToken(undefined).inNamespace('/').call('read', 'sys/health');
+  return 'quarantined' in data;
+}
+
+/** Returns the server's reason for an error, without the request's URL and status. */
+export function summarizeFailure({ message }: CliError): string {
+  return message.split('\n* ').at(-1) ?? message;
+}
+
+export function countImpactedCallers(impact: Impact | undefined): number {
+  return impact?.kind === 'checked' ? impact.report.caller_count : 0;
+}
+
+/** Formats the callers that would be denied, and all that limits this answer. */
+export function formatImpact(impact: Impact, changes: readonly Pick<Change, 'namespace' | 'path'>[]): string {
+  if (impact.kind !== 'checked') return formatLines([`Impact: not checked, because ${impact.reason}.`]);
+  const { report } = impact;
+  const getPath = (index: number): string => `${changes[index]?.namespace ?? ''}${changes[index]?.path}`;
+  const unknown = [...Map.groupBy(report.unevaluated, ({ reason }) => reason)].map(([reason, [first, ...others]]) => {
+    const more = others.length === 0 ? '' : ` and ${formatCount(others.length, 'other change')}`;
+    return `Impact: not checked for ${getPath(first?.change ?? 0)}${more}: ${reason}`;
+  });
+  if (report.caller_count === 0) {
+    if (report.unevaluated.length >= changes.length) return formatLines(unknown);
+    const uses = report.is_restricted ? 'recorded use that you may see' : 'recorded use';
+    const scope = unknown.length === 0 ? '' : ' by the other changes';
+    const answer = `Impact: no ${uses} would be denied${scope} (${formatPeriod(report.evidence)}).`;
+    return formatLines([...unknown, answer, ...report.notes.map((note) => `Note: ${note}`)]);
+  }
+  const isCertain = report.impacted.items.every(({ outcome }) => outcome !== 'may-be-denied');
+  return [
+    formatLines([`Impact: ${formatCount(report.caller_count, 'caller')} ${isCertain ? 'would' : 'could'} be denied.`]),
+    formatLines(unknown),
+    formatSection('Affected uses', report.impacted, {
+      ...callerColumns,
+      Access: (use) => `${use.capability} ${formatUsedPath(use)}`,
+      'Last used': ({ last_used: time }) => formatTime(time),
+      Outcome: ({ outcome, reason }) =>
+        outcome === 'may-be-denied' ? `may be denied: ${reason}` : outcome.replaceAll('-', ' '),
+      Change: ({ change }) => (changes.length === 1 ? '' : getPath(change)),
+    }),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}

@@ -1,0 +1,133 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { LookupReport, PathReport, TightenReport, UnusedReport } from '@lockstep/contract/access-reports';
+import { type Command, Option } from 'commander';
+import {
+  formatOutdatedReaders,
+  formatPathReport,
+  formatPrincipalReport,
+  formatTightenNotes,
+  formatUnusedReport,
+} from '../access/format-reports.ts';
+import { readReport } from '../access/read-report.ts';
+import {
+  createLimitOption,
+  type LimitOption,
+  printReport,
+  readNameArgument,
+  resolveLimit,
+} from '../access/report-command.ts';
+import { addDefaultCommand, command, type CommandSession, type SessionFactory } from '../command.ts';
+import { createLocalError, runCheck } from '../failure.ts';
+import { replaceControlCharacters } from '../output.ts';
+
+interface ReportOptions extends LimitOption {
+  readonly since?: string;
+  readonly kind?: string;
+}
+
+/** Builds the `lockstep access` command, which prints the reports of `sys/access`. */
+export function buildAccessCommand(connect: SessionFactory): Command {
+  const access = command('access', 'show who can use a secret, who did, and what is unused', [
+    'lockstep access secret/orders/stripe',
+    'lockstep access mia',
+    'lockstep access unused -since=90d',
+  ]);
+  return addDefaultCommand(access, show(connect))
+    .addCommand(unused(connect))
+    .addCommand(tighten(connect))
+    .addCommand(outdated(connect));
+}
+
+function show(connect: SessionFactory): Command {
+  const kinds = ['entity', 'group', 'role', 'policy', 'token', 'secret-id'];
+  return createReportCommand('show', 'show who can use a path and who did, or what a principal can do, did and holds', [
+    'lockstep access -since=7d secret/orders/',
+    'lockstep access -kind=group operators',
+    'lockstep access - < leaked-token',
+  ])
+    .argument(
+      '<path|name>',
+      'a path, name, SPIFFE ID, accessor, database user or serial number; - reads a token from stdin',
+    )
+    .addOption(new Option('--kind <kind>', 'the meaning of an ambiguous name').choices(kinds))
+    .action(async (argument: string, options: ReportOptions, self: Command) => {
+      const session = connect(self);
+      const name = await readNameArgument(session.terminal, argument);
+      const report = await readAccessReport<LookupReport>(session, 'lookup', { name }, options);
+      printReport(session, report, report.kind === 'path' ? formatPathReport(report) : formatPrincipalReport(report));
+    });
+}
+
+function unused(connect: SessionFactory): Command {
+  const kinds = ['secret', 'role', 'engine-role', 'secret-id', 'policy', 'entity', 'missing-policy'];
+  return createReportCommand('unused', 'list objects without a recorded use, and references to missing policies', [
+    'lockstep access unused -since=90d',
+    'lockstep access unused -kind=secret -limit=all -format=json',
+  ])
+    .addOption(new Option('--kind <kind>', 'list only this kind').choices(kinds))
+    .action(async (options: ReportOptions, self: Command) => {
+      const session = connect(self);
+      const report = await readAccessReport<UnusedReport>(session, 'unused', {}, options);
+      printReport(session, report, formatUnusedReport(report, options.kind));
+    });
+}
+
+function tighten(connect: SessionFactory): Command {
+  return createReportCommand('tighten', 'print a policy without its unused grants; nothing is written', [
+    'lockstep access tighten -since=90d orders > orders.hcl',
+  ])
+    .argument('<policy>')
+    .action(async (policy: string, options: ReportOptions, self: Command) => {
+      const session = connect(self);
+      const { terminal, format } = session;
+      const report = await readAccessReport<TightenReport>(session, 'tighten', { policy }, options);
+      if (format === 'table') terminal.printError(`${formatTightenNotes(report)}\n`);
+      const text = `${report.policy.trimEnd()}\n`;
+      printReport(session, report, terminal.isStdoutTty === true ? replaceControlCharacters(text) : text);
+    });
+}
+
+function outdated(connect: SessionFactory): Command {
+  return createReportCommand('outdated', 'list the readers of a secret that have not read its current version', [
+    'lockstep access outdated -since=30d secret/orders/stripe',
+  ])
+    .argument('<path>', 'a secret in a KV version 2 mount')
+    .addHelpText(
+      'after',
+      '\nExits with 0 if there are none, 2 if there are some, 3 if the evidence is incomplete, and 1 on an error.',
+    )
+    .action(async (path: string, options: ReportOptions, self: Command) => {
+      const session = connect(self);
+      await runCheck(session.exitWith, async () => {
+        const report = await readAccessReport<PathReport>(session, 'path', { path }, options);
+        const { can: _can, did: _did, ...summary } = report;
+        const current = report.current_version;
+        if (current === null)
+          throw createLocalError(`there is no versioned secret at ${report.namespace}${report.path}`);
+        printReport(session, summary, formatOutdatedReaders(report, current));
+        if (current.not_read_by.total > 0) return 'found';
+        return report.evidence.is_complete && !report.is_restricted ? 'none' : 'unknown';
+      });
+    });
+}
+
+function createReportCommand(name: string, summary: string, examples: readonly string[]): Command {
+  return command(name, summary, examples)
+    .option('--since <duration>', 'the length of the period, such as 90d (default: the whole record)')
+    .addOption(createLimitOption());
+}
+
+async function readAccessReport<T extends JsonObject>(
+  session: CommandSession,
+  route: 'lookup' | 'path' | 'unused' | 'tighten',
+  fields: JsonObject,
+  options: ReportOptions,
+): Promise<T> {
+  return await readReport<T>(session.api, {
+    // A name can be a token, which must not be in a URL.
+    operation: route === 'lookup' ? 'write' : 'read',
+    path: `sys/access/${route}`,
+    fields: { ...fields, since: options.since, kind: options.kind },
+    limit: resolveLimit(session, options),
+  });
+}

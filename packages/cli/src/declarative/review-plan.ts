@@ -1,0 +1,31 @@
+import { type Change, type Impact, readImpact } from '../access/impact.ts';
+import { resolveLimit } from '../access/report-command.ts';
+import type { CommandSession } from '../command.ts';
+import type { Plan, PlanStep } from './plan.ts';
+import { findSensitiveFields } from './sensitive.ts';
+
+/** A plan with what the cluster knows about its consequences. */
+export interface ReviewedPlan extends Plan {
+  readonly sensitiveFields: ReadonlyMap<PlanStep, readonly string[]>;
+  /** Its changes have the indexes of `steps`. Undefined if it was not requested. */
+  readonly impact: Impact | undefined;
+}
+
+export async function reviewPlan(session: CommandSession, plan: Plan, checksImpact: boolean): Promise<ReviewedPlan> {
+  const { api } = session;
+  const sensitiveFields = await findSensitiveFields(api, plan.steps);
+  const changes = [...sensitiveFields].map(([step, sensitive]) => toChange(step, sensitive));
+  const impact = checksImpact && changes.length > 0 ? await readImpact(api, changes, resolveLimit(session)) : undefined;
+  return { ...plan, sensitiveFields, impact };
+}
+
+function toChange(
+  { namespace = '', path, kind, differences, declared }: PlanStep,
+  sensitive: readonly string[],
+): Change {
+  if (kind === 'delete') return { operation: 'delete', namespace, path };
+  // A policy is no secret, even if the plan hides it because it comes from a file.
+  const hidden = declared?.kind === 'policy' ? [] : sensitive;
+  const fields = differences.map(({ field, wanted }) => [field, hidden.includes(field) ? null : wanted]);
+  return { operation: 'write', namespace, path, fields: Object.fromEntries(fields) };
+}

@@ -1,0 +1,83 @@
+import { execFile } from 'node:child_process';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import { waitTimeoutMs } from '../support/wait.ts';
+import { setUpShop, type ShopTokens } from './access.fixture.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
+
+// Runs the commands of each guide in docs/access on a cluster of its own.
+let node: TestNode;
+let tokens: ShopTokens;
+
+beforeEach(async () => {
+  node = await startTestNode();
+  tokens = await setUpShop(node);
+});
+afterEach(() => node.close());
+
+/** Returns the stdout and stderr of a guide's commands. `prelude` runs before them. */
+async function runGuide(page: string, prelude = ''): Promise<string> {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
+  writeFileSync(join(home.path, 'new-key'), 'new');
+  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8'));
+  const script = `exec 2>&1\nlockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}\n${commands}`;
+  const env = {
+    ...docCommandEnv,
+    ...tokens,
+    HOME: home.path,
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_ADDR: node.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+  };
+  const execution = promisify(execFile)('bash', ['-c', script], { cwd: home.path, env, timeout: 2 * waitTimeoutMs });
+  const { stdout } = await execution.catch((error: { readonly stdout: string }) => {
+    throw new Error(`the page's commands failed:\n${error.stdout}`);
+  });
+  return stdout;
+}
+
+async function canRead(name: keyof ShopTokens, secret: string): Promise<boolean> {
+  return (await node.call('GET', `secret/data/${secret}`, { token: tokens[name] })).status !== 403;
+}
+
+test('review.md shows a reviewer each reader with its host, and who else can read', async () => {
+  const output = await runGuide('review.md');
+  const reviewed = output.slice(output.indexOf('Uploaded policy: reviewer'));
+  expect(reviewed).toMatch(/read +spiffe:\/\/example.org\/orders +web-1 +auth\/spiffe\/role\/orders /);
+  expect(reviewed).toMatch(/^entity mia .* group operators > policy admin /m);
+  expect(output).toMatch(/^certificate +web-2.example.org /m);
+});
+
+test('remove-unused.md removes only what is unused', async () => {
+  const output = await runGuide('remove-unused.md');
+  for (const name of ['secret/legacy/ftp', 'auth/approle/role/legacy', 'legacy'])
+    expect(output).toMatch(new RegExp(`^${name} +unused`, 'm'));
+  expect(output).toMatch(/^biling +auth\/approle\/role\/billing$/m);
+  expect(await canRead('ordersOnWeb1', 'orders/stripe')).toBe(true);
+  expect(await canRead('ordersOnWeb1', 'legacy/ftp')).toBe(false);
+});
+
+test('change-a-policy.md names the denied workloads in the dry run, the plan and the apply', async () => {
+  const output = await runGuide('change-a-policy.md');
+  expect(output.match(/ web-2 .* read secret\/orders\/stripe .* denied$/gm)).toHaveLength(3);
+  expect(output).toContain('exit code 2');
+  expect(await canRead('ordersOnWeb2', 'orders/stripe')).toBe(false);
+});
+
+test('rotate-a-key.md waits until every reader has the new key', async () => {
+  // The services restart while the guide waits.
+  const read = 'LOCKSTEP_TOKEN=$token lockstep kv get secret/orders/stripe > /dev/null';
+  const prelude = `sleep() { for token in $ordersOnWeb1 $ordersOnWeb2; do ${read}; done; command sleep "$1"; }`;
+  const output = await runGuide('rotate-a-key.md', prelude);
+  expect(output).toMatch(
+    /^2 callers have no recorded read of version 2 [^]*^Every recorded reader has read version 2/m,
+  );
+  expect(output).not.toContain('would be denied');
+  expect(output).toContain('next_rotation_time');
+});
