@@ -249,7 +249,7 @@ test('old logins with deleted secret IDs merge into one use of their role', asyn
   await write('auth/jobs/role/job');
   const live = (await write('auth/jobs/role/job/secret-id')).data?.['secret_id_accessor'] as string;
   const use = observe('jobs', 'auth/jobs/login');
-  const token = { ...use.token, loginRole: 'job' };
+  const token = { ...use.token, loginMount: 'jobs', loginRole: 'job' };
   for (const [detail, days] of [
     [live, 30],
     ['older', 20],
