@@ -115,7 +115,7 @@ export type ReportedRule = PolicyAssignment & {
 /** A principal that can use a path. An entity appears once for each set of token policies that changes its access. */
 export type PathGrant = {
   readonly principal: ObjectReference;
-  /** The effective capabilities, or only `root`. */
+  /** The effective capabilities, or only `root`. Only `deny` for a login whose role overrides what its entity is granted. */
   readonly capabilities: readonly string[];
   readonly conditions: readonly AccessCondition[];
   readonly rules: readonly ReportedRule[];

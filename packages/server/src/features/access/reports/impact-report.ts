@@ -178,7 +178,9 @@ function createJudge(
   const nextOutcome = caller.nextPolicies === undefined ? 'may-be-denied' : 'denied-at-next-login';
   return (use) => {
     if (!hasTokens && caller.isRoleDeleted) return undefined;
-    const effects = [...lostMounts, ...listPathEffects(context, stage.plan, use)].filter(isApplied);
+    const effects = [...lostMounts, ...listPathEffects(context, stage.plan, use), findWriteEffect(stage, use)].filter(
+      isApplied,
+    );
     return [
       ...toVerdicts([...effects, withTokens?.(use)], 'denied'),
       ...toVerdicts(loginEffects, 'denied-at-next-login'),
@@ -210,6 +212,19 @@ function listPathEffects(
     ...containers.map((id) => removed.get(id)),
     object === undefined ? undefined : objects.get(scope.path + object),
   ];
+}
+
+/** A deleted secret cannot be patched, and writing it again needs `create`. */
+function findWriteEffect(stage: Stage, { scope, path, capability, caller }: Use): Effect | undefined {
+  const effect = stage.plan.writes.get(`${capability} ${scope.path}${path}`);
+  if (effect === undefined || capability === 'patch') return effect;
+  const canCreate = (subject: Subject): boolean =>
+    resolveAccess(stage, subject, scope)
+      ?.acl.capabilities(path)
+      .some((name) => name === 'create' || name === 'root') === true;
+  return listVariants(caller).every(canCreate)
+    ? undefined
+    : { ...effect, reason: `${effect.reason}, and the caller lacks create` };
 }
 
 /** Deleting an auth mount revokes its tokens with their children, and ends the memberships in its external groups. */

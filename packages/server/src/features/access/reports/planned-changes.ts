@@ -42,7 +42,9 @@ export interface Plan extends Simulation {
   readonly removed: Map<string, Effect>;
   /** The effects on the consumers of an engine's objects. A folder has those of the objects below it. */
   readonly objects: Map<string, Effect>;
-  /** The paths and folders whose callers `removed` and `objects` may affect. */
+  /** The effects on writes that need a deleted secret, by `update` or `patch`, a space, and the key of the write's path. */
+  readonly writes: Map<string, Effect>;
+  /** The paths and folders whose callers `removed`, `objects` and `writes` may affect. */
   readonly paths: Map<string, { readonly scope: Scope; readonly path: string }>;
   /** The effects on logins, by the key of a role, the ID of an auth mount, or an entity's ID for its child tokens. */
   readonly logins: Map<string, Effect>;
@@ -72,6 +74,7 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
     scopes: new Map(),
     removed: new Map(),
     objects: new Map(),
+    writes: new Map(),
     paths: new Map(),
     logins: new Map(),
     roleChanges: new Map(),
@@ -165,6 +168,15 @@ function addSecretChange({ host, call }: ReportContext, plan: Plan, change: Rout
   const reason = isCertain ? 'the secret is deleted' : 'an older version of the secret is deleted';
   addObjectEffect(plan, scope.path + path, { change: index, isCertain, reason });
   plan.paths.set(scope.path + path, { scope, path });
+  const keepsMetadata = mount.engine.kind === 'kv' && section !== 'metadata';
+  for (const route of isCertain ? mount.engine.routes : []) {
+    const written = mount.view.path + route.path.replace(':path*', () => name);
+    const isPatch = route.operation === 'patch';
+    const needsSecret = keepsMetadata ? isPatch && written === path : isPatch || route.exists !== undefined;
+    if (!needsSecret || !route.path.endsWith(':path*')) continue;
+    plan.writes.set(`${isPatch ? 'patch' : 'update'} ${scope.path}${written}`, { change: index, isCertain, reason });
+    plan.paths.set(scope.path + written, { scope, path: written });
+  }
 }
 
 async function addObjectChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {

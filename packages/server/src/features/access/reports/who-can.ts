@@ -39,7 +39,7 @@ export async function findWhoCan(
   };
   for await (const holder of iterateHolders(context, { scope, isRelevant })) {
     const evaluation = evaluate(context, holder, target);
-    if (evaluation.capabilities.length === 0 || isCoveredByBaseline(context, holder, target, evaluation)) continue;
+    if (isRedundant(context, holder, target, evaluation)) continue;
     if (++total > offset && items.length < limit) items.push(explain(context, holder, evaluation));
   }
   return { items, total };
@@ -47,26 +47,27 @@ export async function findWhoCan(
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
 
-/** A login that has a rule of its own is always listed, because removing the entity's grant would leave that one. */
-function isCoveredByBaseline(
+/** A login is listed if its role changes the entity's access, or has a rule that would remain without the entity's own. */
+function isRedundant(
   context: ReportContext,
   holder: VisibleHolder,
   target: AclRequestPath,
   { capabilities, paths }: Evaluation,
 ): boolean {
   const { baseline, principal, tokenPolicies } = holder;
-  if (baseline === undefined) return false;
+  if (baseline === undefined) return capabilities.length === 0;
   const isOwn = ({ scope, policy }: SourceRule): boolean =>
     scope.id === baseline.scope.id && tokenPolicies.includes(policy);
-  if (principal.kind === 'entity' && listSources(context, holder.access, paths).some(isOwn)) return false;
+  const isLogin = principal.kind === 'entity';
+  if (isLogin && capabilities.length > 0 && listSources(context, holder.access, paths).some(isOwn)) return false;
   const access = resolveAccess(context.current, baseline, holder.access.scope);
   const covered = access === undefined ? [] : evaluate(context, { ...holder, access }, target).capabilities;
-  return capabilities.every((name) => covered.includes(name));
+  return isLogin ? covered.join() === capabilities.join() : capabilities.every((name) => covered.includes(name));
 }
 
 interface Evaluation {
   readonly capabilities: readonly string[];
-  /** The allowed path, or samples of the allowed paths in a folder. */
+  /** The path, or samples of the allowed paths in a folder. */
   readonly paths: readonly AclRequestPath[];
   /** The templates that would decide for some identity. */
   readonly templates: readonly SourceRule[];
@@ -82,7 +83,11 @@ function evaluate(context: ReportContext, { access, principal }: VisibleHolder, 
     ...allowed.flatMap(({ granted }) => granted),
     ...templates.flatMap(({ rule }) => [...rule.capabilities]),
   ];
-  return { capabilities: [...new Set(all)].sort(), paths: allowed.map(({ path }) => path), templates };
+  return {
+    capabilities: [...new Set(all)].sort(),
+    paths: isFolder(target) ? allowed.map(({ path }) => path) : [target],
+    templates,
+  };
 }
 
 function listSamples({ visibility }: ReportContext, access: Access, folder: string): readonly AclRequestPath[] {
@@ -140,7 +145,7 @@ function explain(
     conditions.add('external-group');
   return {
     principal: holder.principal,
-    capabilities,
+    capabilities: capabilities.length === 0 ? ['deny'] : capabilities,
     conditions: [...conditions],
     rules: [...assignments.flatMap(listRootRule), ...rules].slice(0, rulesPerGrantMax),
   };
