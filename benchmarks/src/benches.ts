@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
+import { accessBenchmark } from './access/bench-access.ts';
 import { aimsBenchmark } from './aims.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
@@ -31,6 +32,7 @@ const nodesMax = 9;
 export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
   ...scaleBenchmarks,
+  access: accessBenchmark,
   aims: aimsBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
