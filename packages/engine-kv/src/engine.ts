@@ -11,6 +11,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
   durationField,
+  refuseNull,
   textField,
   integerField,
   objectField,
@@ -50,11 +51,15 @@ const metadataFields = {
   path: pathField,
   ...settingFields,
   custom_metadata: objectField({ description: 'User-defined string key-value pairs' }),
-  rotation_period: durationField({ description: 'Age at which each value is due for rotation; 0 removes the period' }),
-  rotate_by: textField({
-    description:
-      'Date (UTC) on which the current value is due for rotation, such as 2027-03-01; empty removes the date',
-  }),
+  rotation_period: refuseNull(
+    durationField({ description: 'Age at which each value is due for rotation; 0 removes the period' }),
+  ),
+  rotate_by: refuseNull(
+    textField({
+      description:
+        'Date (UTC) on which the current value is due for rotation, such as 2027-03-01; empty removes the date',
+    }),
+  ),
   metadata_cas: integerField({ display: 'hidden', description: 'Not supported yet' }),
   metadata_cas_required: booleanField({ display: 'hidden', description: 'Not supported yet' }),
 };
