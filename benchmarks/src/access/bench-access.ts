@@ -1,26 +1,26 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { UsageError } from '@lockstep/test/support/benchmark-args';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import type { JsonFields, TestNode } from '@lockstep/test/support/cluster/test-node';
 import { readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
-import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import type { Benchmark } from '../benches.ts';
 import { readLargestNodeMemory } from '../scale/node-resources.ts';
 import { buildServicePolicy, buildServiceRole, seedWorkloads, sharedSecretPath, type WorkloadSizes, workloadsPerHost } from './seed-workloads.ts';
 
 export const accessBenchmark: Benchmark = {
-  usage: `  access      time of each access report and of plan on three nodes; fails on an election or a wrong report (needs Linux)
+  usage: `  access      time of each access report and of plan; fails on an election or a wrong report (needs Linux)
     --workloads 10000 number of workloads, each of which reads ten secrets
     --secrets 100000  number of secrets
     --policies 1000   number of policies, each with a login role
-    --only TEXT       run only the steps whose name contains TEXT
-    --dir FOLDER      keep the cluster in FOLDER, and reuse it if it is there; pass the same sizes each time
+    --nodes 3         number of node processes
+    --only REGEXP     run only the steps whose name matches
+    --cache FOLDER    keep the seeded state in FOLDER, and reuse it if it is there
 `,
-  options: ['workloads', 'secrets', 'policies', 'only', 'dir'],
+  options: ['workloads', 'secrets', 'policies', 'nodes', 'only', 'cache'],
   run: async (args, report) => {
     const sizes = {
       workloads: args.count('workloads', 10_000, 100_000),
@@ -29,15 +29,12 @@ export const accessBenchmark: Benchmark = {
     };
     if (sizes.policies < workloadsPerHost || sizes.workloads < sizes.policies || sizes.secrets < 20 * sizes.policies)
       throw new UsageError(`the run needs ${workloadsPerHost} policies or more, and a workload and 20 secrets for each`);
-    const directory = args.has('dir') ? { directory: resolve(args.text('dir', '')) } : {};
-    await using cluster = await TestCluster.create({ nodes: 3, hasKv: true, ...directory });
-    const isNew = cluster.rootToken === '';
-    await cluster.start();
-    if (isNew) await seedWorkloads(await cluster.waitForLeader(), sizes, report);
-    const steps = listSteps(sizes).filter(({ name }) => name.includes(args.text('only', '')));
+    const nodes = args.count('nodes', 3, 9);
+    await using cluster = await TestCluster.create({ nodes: 0 });
+    await seedWorkloads(cluster, { ...sizes, nodes, cache: args.text('cache', '') || undefined }, report);
+    const steps = listSteps(sizes).filter(({ name }) => new RegExp(args.text('only', '')).test(name));
     const result = await measureSteps(cluster, steps, report);
-    await cluster.stop();
-    return { bench: 'access', ...sizes, machine: describeMachine(), ...result };
+    return { bench: 'access', nodes, ...sizes, machine: describeMachine(), ...result };
   },
 };
 
@@ -89,7 +86,7 @@ function plan(leader: TestNode, policies: number, changed: number): void {
   writeFileSync(file, JSON.stringify(declared, null, 1));
   const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
   const { status, stdout, stderr } = spawnSync(process.execPath, [cli, 'plan', '-f', file], {
-    env: { HOME: leader.folder, LOCKSTEP_ADDR: leader.http, LOCKSTEP_TOKEN: leader.rootToken },
+    env: { HOME: leader.folder, LOCKSTEP_CACERT: leader.caFile, LOCKSTEP_ADDR: leader.http, LOCKSTEP_TOKEN: leader.rootToken },
     encoding: 'utf8',
     maxBuffer: 2 ** 26,
     timeout: 300_000,
@@ -130,7 +127,7 @@ async function measureSteps(cluster: TestCluster, steps: readonly Step[], report
 
 /** Returns the highest term, and the longest event loop delay of any node since the previous scrape. */
 async function scrape(cluster: TestCluster): Promise<{ readonly term: number; readonly delayMs: number }> {
-  const metrics = await Promise.all(cluster.nodes.map((node) => fetchNodeMetrics(cluster, node)));
-  const readMax = (name: string): number => Math.max(...metrics.map((one) => one.get(name) ?? Number.NaN));
+  const metrics = await Promise.all(cluster.nodes.map((node) => node.call('GET', 'sys/metrics')));
+  const readMax = (name: string): number => Math.max(...metrics.map(({ text }) => Number(new RegExp(`^${name} (.+)`, 'm').exec(text)?.[1])));
   return { term: readMax('lockstep_raft_term'), delayMs: Math.round(1000 * readMax('nodejs_eventloop_lag_max_seconds')) };
 }

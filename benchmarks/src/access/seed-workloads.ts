@@ -1,9 +1,14 @@
-// Fills a cluster with services, hosts and workloads through the API. Each host logs in with its own AppRole and mints the
+// Fills a cluster with services, hosts and workloads. Each host logs in with its own AppRole and mints the
 // SVIDs of ten workloads. Each workload logs in, and reads nine secrets of its service and one that all services share.
 import assert from 'node:assert/strict';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
+import { seedSecrets } from '@lockstep/test/faults/large-state/seeded-state';
+import { type NodePorts, reservePorts } from '@lockstep/test/support/cluster/ports';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
 
@@ -37,35 +42,79 @@ export function buildServiceRole(service: number): JsonObject {
   return { workload_id_patterns: [`service-${service}/*`], token_policies: [`service-${service}`] };
 }
 
-/** Seeds a new cluster that has KV at `secret/` and no TLS. Pass the leader, so that no write is forwarded. */
+/** What a later run needs, besides the files, to start the first node again. */
+interface Seed {
+  readonly ports: NodePorts;
+  readonly rootToken: string;
+  readonly hosts: readonly SeededHost[];
+}
+
+type Report = (line: string) => void;
+
+/**
+ * Starts the nodes of an empty cluster with a seeded state. Only the first node applies the writes. The others join
+ * afterwards and receive a snapshot.
+ *
+ * @param cache - A folder that keeps the seeded data directory between runs.
+ */
 export async function seedWorkloads(
-  leader: TestNode,
-  sizes: WorkloadSizes,
-  report: (line: string) => void,
+  cluster: TestCluster,
+  { nodes, cache, ...sizes }: WorkloadSizes & { readonly nodes: number; readonly cache?: string | undefined },
+  report: Report,
 ): Promise<readonly SeededHost[]> {
-  const seed = async (noun: string, count: number, create: Task): Promise<void> => {
-    const startMs = performance.now();
-    await runTasks(leader, count, create);
-    report(`created ${count} ${noun} in ${Math.round((performance.now() - startMs) / 1000)} s`);
+  const kept = cache && join(cache, `${sizes.workloads}-${sizes.secrets}-${sizes.policies}`);
+  const copy = (from: string, to: string): void => {
+    for (const name of ['node-1/data', 'seal.key']) cpSync(join(from, name), join(to, name), { recursive: true });
   };
-  await runTasks(leader, 1, configureMounts);
-  await seed('policies and roles', sizes.policies, async (send, service) => {
-    await send(`sys/policies/acl/service-${service}`, { policy: buildServicePolicy(service) });
-    await send(`auth/spiffe/role/service-${service}`, buildServiceRole(service));
+  const isCached = kept !== undefined && existsSync(`${kept}.json`);
+  const seed: Seed = isCached ? JSON.parse(readFileSync(`${kept}.json`, 'utf8')) : await createSeed(cluster, sizes, report);
+  if (isCached) {
+    await cluster.createNode('node-1', { ports: seed.ports });
+    copy(kept, cluster.directory);
+    cluster.rootToken = seed.rootToken;
+  } else if (kept !== undefined) {
+    await cluster.stop();
+    rmSync(kept, { recursive: true, force: true });
+    copy(cluster.directory, kept);
+    writeFileSync(`${kept}.json`, JSON.stringify(seed));
+  }
+  await cluster.start();
+  for (let n = 2; n <= nodes; n++) await (await cluster.createNode(`node-${n}`)).joinThrough(cluster.first);
+  for (const node of cluster.nodes) await node.waitUntilVoter(cluster.first);
+  return seed.hosts;
+}
+
+async function createSeed(cluster: TestCluster, sizes: WorkloadSizes, report: Report): Promise<Seed> {
+  const startMs = performance.now();
+  const note = (text: string): void => report(`created ${text} after ${Math.round((performance.now() - startMs) / 1000)} s`);
+  const ports = await reservePorts();
+  const node = await cluster.bootstrap('node-1', { ports });
+  await runTasks(node, 1, configureMounts);
+  await node.stop();
+  const files = { dataDirectory: node.dataDirectory, sealKeyFile: join(cluster.directory, 'seal.key') };
+  const formatPath = (n: number): string => `service-${n % sizes.policies}/key-${Math.floor(n / sizes.policies)}`;
+  await seedSecrets(files, { mountPath: 'secret', count: sizes.secrets, secretBytes: 32, formatPath });
+  note(`${sizes.secrets} secrets`);
+  await cluster.start();
+  await runTasks(node, sizes.policies, (send, n) => send(`sys/policies/acl/service-${n}`, { policy: buildServicePolicy(n) }));
+  // Each write of a SPIFFE role reads all other roles, so concurrent writes would conflict.
+  await runTasks(node, 1, async (send) => {
+    for (let n = 0; n < sizes.policies; n++) await send(`auth/spiffe/role/service-${n}`, buildServiceRole(n));
   });
-  await seed('secrets', sizes.secrets, (send, n) =>
-    send(`secret/data/service-${n % sizes.policies}/key-${Math.floor(n / sizes.policies)}`, { data: { key: 'a' } }),
-  );
+  note(`${sizes.policies} policies and roles`);
   const hosts: SeededHost[] = [];
-  await seed('hosts with their workloads', Math.ceil(sizes.workloads / workloadsPerHost), async (send, n) => {
+  await runTasks(node, Math.ceil(sizes.workloads / workloadsPerHost), async (send, n) => {
     hosts[n] = await seedHost(send, n, sizes);
   });
-  return hosts;
+  await node.until('the uses are stored', async () => /^lockstep_uses_queued 0$/m.test((await node.call('GET', 'sys/metrics')).text));
+  note(`${sizes.workloads} workloads`);
+  return { ports, rootToken: cluster.rootToken, hosts };
 }
 
 async function configureMounts(send: Send): Promise<void> {
   const domain = { trust_domain: 'example.org' };
   for (const table of ['mounts', 'auth']) await send(`sys/${table}/spiffe`, { type: 'spiffe' });
+  await send('sys/mounts/secret', { type: 'kv-v2' });
   await send('sys/auth/approle', { type: 'approle' });
   await send('spiffe/config', { ...domain, jwt_signing_algorithm: 'ES256' });
   await send('spiffe/role/hosts', { template: '/{{workload.name}}/{{identity.entity.name}}', allowed_workloads: '*' });
@@ -108,14 +157,15 @@ type Send = (path: string, data?: JsonObject, token?: string) => Promise<string>
 type Task = (send: Send, index: number) => Promise<unknown>;
 
 /** Concurrent writes share a log entry, which reduces the CPU time of each. */
-const connectionsMax = 64;
+const connectionsMax = 32;
 const attemptsMax = 100;
 
 async function runTasks(node: TestNode, count: number, task: Task): Promise<void> {
   let next = 0;
+  const ca = readFileSync(node.caFile, 'utf8');
   const work = async (): Promise<void> => {
-    const connection = await HttpConnection.open(node.http, undefined, 60_000);
-    assert(connection !== undefined, `cannot connect to ${node.name}`);
+    // A busy node sheds handshakes.
+    const connection = await node.until('a connection', () => HttpConnection.open(node.http, ca, 60_000));
     const send: Send = async (path, data, token = node.rootToken) => {
       const [method, body] = data === undefined ? ['GET', ''] : ['POST', JSON.stringify(data)];
       const head = `Host: lockstep\r\nX-Vault-Token: ${token}\r\nContent-Length: ${Buffer.byteLength(body)}`;

@@ -43,14 +43,35 @@ export function formatSeededPath(number: number): string {
   return `secret-${String(number).padStart(9, '0')}`;
 }
 
+interface NodeFiles {
+  readonly dataDirectory: string;
+  readonly sealKeyFile: string;
+}
+
+interface SecretSeries {
+  /** The path of a KV mount, without a final slash. */
+  readonly mountPath: string;
+  readonly count: number;
+  readonly secretBytes: number;
+  readonly formatPath: (number: number) => string;
+}
+
+/** Fills the seeded mount to at least `stateBytes`. See {@link seedSecrets}. */
+export async function seedState(files: NodeFiles, { stateBytes, secretBytes }: SeedOptions): Promise<SeededRecords> {
+  const count = Math.ceil(stateBytes / entryBytes) * countSecretsPerEntry(secretBytes);
+  const mount = await seedSecrets(files, { mountPath: seededMountPath, count, secretBytes, formatPath: formatSeededPath });
+  const records = await scanSeededRecords(files.dataDirectory, mount);
+  assert(records.bytes >= stateBytes, `seeded only ${records.bytes} bytes`);
+  return records;
+}
+
+const countSecretsPerEntry = (secretBytes: number): number => Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
+
 /**
  * Applies KV writes to the state of the only node of a cluster, and then compacts its log past them. The result is the data
- * directory of a node that has received these writes.
+ * directory of a node that has received these writes. Returns the mount's ID.
  */
-export async function seedState(
-  { dataDirectory, sealKeyFile }: { readonly dataDirectory: string; readonly sealKeyFile: string },
-  options: SeedOptions,
-): Promise<SeededRecords> {
+export async function seedSecrets({ dataDirectory, sealKeyFile }: NodeFiles, series: SecretSeries): Promise<string> {
   const identity = readIdentity(dataDirectory);
   const barrier = new Barrier({ clusterId: identity.clusterId, random: randomBytes });
   const state = await openStateDb({
@@ -65,26 +86,24 @@ export async function seedState(
   const seal = createStaticSeal({ key: readStaticKey(sealKeyFile), random: randomBytes });
   barrier.unseal(configuration, await unwrapRootKeyWithAutoSeals(configuration, [seal], new AbortController().signal));
   const mount = readMountTable(state.mountState(clusterMounts.system)).mounts.find(
-    ({ path }) => path === `${seededMountPath}/`,
+    ({ path }) => path === `${series.mountPath}/`,
   );
-  assert(mount !== undefined, `${seededMountPath} must be mounted`);
-  await applySecrets(state, MountId(mount.id), options);
+  assert(mount !== undefined, `${series.mountPath} must be mounted`);
+  await applySecrets(state, MountId(mount.id), series);
   await state.close();
   await resetLog(dataDirectory, identity, state.appliedIndex);
-  const records = await scanSeededRecords(dataDirectory, mount.id);
-  assert(records.bytes >= options.stateBytes, `seeded only ${records.bytes} bytes`);
-  return records;
+  return mount.id;
 }
 
-async function applySecrets(state: StateDb, mount: MountId, { stateBytes, secretBytes }: SeedOptions): Promise<void> {
-  const secretsPerEntry = Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
+async function applySecrets(state: StateDb, mount: MountId, { count, secretBytes, formatPath }: SecretSeries): Promise<void> {
+  const secretsPerEntry = countSecretsPerEntry(secretBytes);
   const data = Buffer.from(JSON.stringify({ value: 'x'.repeat(secretBytes) }));
-  for (let entry = 0; entry < stateBytes / entryBytes; entry++) {
+  for (let first = 0; first < count; first += secretsPerEntry) {
     const index = LogIndex(state.appliedIndex + 1);
     const context = { index, timeMs: TimeMs(Date.now()), factVersion: newestFactVersion };
     state.applyEntry(index, (writer) => {
-      for (let at = 0; at < secretsPerEntry; at++) {
-        const path = formatSeededPath(entry * secretsPerEntry + at);
+      for (let at = first; at < Math.min(count, first + secretsPerEntry); at++) {
+        const path = formatPath(at);
         kv.apply(
           writer.mount(mount),
           kvFacts.encode({ type: 'secretWritten', author: undefined, path, data }),
