@@ -9,7 +9,14 @@ import { readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import type { Benchmark } from '../benches.ts';
 import { readLargestNodeMemory } from '../scale/node-resources.ts';
-import { buildServicePolicy, buildServiceRole, seedWorkloads, sharedSecretPath, type WorkloadSizes, workloadsPerHost } from './seed-workloads.ts';
+import {
+  buildServicePolicy,
+  buildServiceRole,
+  seedWorkloads,
+  sharedSecretPath,
+  type WorkloadSizes,
+  workloadsPerHost,
+} from './seed-workloads.ts';
 
 export const accessBenchmark: Benchmark = {
   usage: `  access      time of each access report and of plan; fails on an election or a wrong report (needs Linux)
@@ -28,7 +35,9 @@ export const accessBenchmark: Benchmark = {
       policies: args.count('policies', 1_000, 1_000),
     };
     if (sizes.policies < workloadsPerHost || sizes.workloads < sizes.policies || sizes.secrets < 20 * sizes.policies)
-      throw new UsageError(`the run needs ${workloadsPerHost} policies or more, and a workload and 20 secrets for each`);
+      throw new UsageError(
+        `the run needs ${workloadsPerHost} policies or more, and a workload and 20 secrets for each`,
+      );
     const nodes = args.count('nodes', 3, 9);
     await using cluster = await TestCluster.create({ nodes: 0 });
     await seedWorkloads(cluster, { ...sizes, nodes, cache: args.text('cache', '') || undefined }, report);
@@ -71,7 +80,10 @@ function request(route: string, [field, least]: readonly [string, number], body?
   return async (leader) => {
     const data = await leader.data(body === undefined ? 'GET' : 'POST', `sys/access/${route}`, body);
     const value = Number(field.split('.').reduce<unknown>((parent, name) => Object(parent)[name], data));
-    assert(value >= least, `${field} is ${value}, below ${least}: ${JSON.stringify([data['evidence'], data['notes']])}`);
+    assert(
+      value >= least,
+      `${field} is ${value}, below ${least}: ${JSON.stringify([data['evidence'], data['notes']])}`,
+    );
   };
 }
 
@@ -79,14 +91,21 @@ function request(route: string, [field, least]: readonly [string, number], body?
 function plan(leader: TestNode, policies: number, changed: number): void {
   const services = Array.from({ length: policies }, (_, n) => n);
   const declared = {
-    policies: Object.fromEntries(services.map((n) => [`service-${n}`, buildServicePolicy(n, n < changed ? [] : undefined)])),
+    policies: Object.fromEntries(
+      services.map((n) => [`service-${n}`, buildServicePolicy(n, n < changed ? [] : undefined)]),
+    ),
     objects: Object.fromEntries(services.map((n) => [`auth/spiffe/role/service-${n}`, buildServiceRole(n)])),
   };
   const file = join(leader.folder, 'cluster.yaml');
   writeFileSync(file, JSON.stringify(declared, null, 1));
   const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
   const { status, stdout, stderr } = spawnSync(process.execPath, [cli, 'plan', '-f', file], {
-    env: { HOME: leader.folder, LOCKSTEP_CACERT: leader.caFile, LOCKSTEP_ADDR: leader.http, LOCKSTEP_TOKEN: leader.rootToken },
+    env: {
+      HOME: leader.folder,
+      LOCKSTEP_CACERT: leader.caFile,
+      LOCKSTEP_ADDR: leader.http,
+      LOCKSTEP_TOKEN: leader.rootToken,
+    },
     encoding: 'utf8',
     maxBuffer: 2 ** 26,
     timeout: 300_000,
@@ -96,7 +115,11 @@ function plan(leader: TestNode, policies: number, changed: number): void {
 }
 
 /** Runs the steps against the leader, because a delay of its event loop causes an election. */
-async function measureSteps(cluster: TestCluster, steps: readonly Step[], report: (line: string) => void): Promise<object> {
+async function measureSteps(
+  cluster: TestCluster,
+  steps: readonly Step[],
+  report: (line: string) => void,
+): Promise<object> {
   const leader = await cluster.waitForLeader();
   const readCpuMs = (): number => 1000 * readPreciseCpuSeconds(leader.process.pid ?? 0);
   const { term } = await scrape(cluster);
@@ -128,6 +151,10 @@ async function measureSteps(cluster: TestCluster, steps: readonly Step[], report
 /** Returns the highest term, and the longest event loop delay of any node since the previous scrape. */
 async function scrape(cluster: TestCluster): Promise<{ readonly term: number; readonly delayMs: number }> {
   const metrics = await Promise.all(cluster.nodes.map((node) => node.call('GET', 'sys/metrics')));
-  const readMax = (name: string): number => Math.max(...metrics.map(({ text }) => Number(new RegExp(`^${name} (.+)`, 'm').exec(text)?.[1])));
-  return { term: readMax('lockstep_raft_term'), delayMs: Math.round(1000 * readMax('nodejs_eventloop_lag_max_seconds')) };
+  const readMax = (name: string): number =>
+    Math.max(...metrics.map(({ text }) => Number(new RegExp(`^${name} (.+)`, 'm').exec(text)?.[1])));
+  return {
+    term: readMax('lockstep_raft_term'),
+    delayMs: Math.round(1000 * readMax('nodejs_eventloop_lag_max_seconds')),
+  };
 }

@@ -34,7 +34,9 @@ export const sharedSecretPath = 'secret/data/shared/key';
 
 /** Returns the policy `service-N`. */
 export function buildServicePolicy(service: number, paths: readonly string[] = [sharedSecretPath]): string {
-  return [`secret/data/service-${service}/*`, ...paths].map((path) => `path "${path}" { capabilities = ["read"] }\n`).join('');
+  return [`secret/data/service-${service}/*`, ...paths]
+    .map((path) => `path "${path}" { capabilities = ["read"] }\n`)
+    .join('');
 }
 
 /** Returns the fields of `auth/spiffe/role/service-N`. */
@@ -67,7 +69,9 @@ export async function seedWorkloads(
     for (const name of ['node-1/data', 'seal.key']) cpSync(join(from, name), join(to, name), { recursive: true });
   };
   const isCached = kept !== undefined && existsSync(`${kept}.json`);
-  const seed: Seed = isCached ? JSON.parse(readFileSync(`${kept}.json`, 'utf8')) : await createSeed(cluster, sizes, report);
+  const seed: Seed = isCached
+    ? JSON.parse(readFileSync(`${kept}.json`, 'utf8'))
+    : await createSeed(cluster, sizes, report);
   if (isCached) {
     await cluster.createNode('node-1', { ports: seed.ports });
     copy(kept, cluster.directory);
@@ -86,7 +90,8 @@ export async function seedWorkloads(
 
 async function createSeed(cluster: TestCluster, sizes: WorkloadSizes, report: Report): Promise<Seed> {
   const startMs = performance.now();
-  const note = (text: string): void => report(`created ${text} after ${Math.round((performance.now() - startMs) / 1000)} s`);
+  const note = (text: string): void =>
+    report(`created ${text} after ${Math.round((performance.now() - startMs) / 1000)} s`);
   const ports = await reservePorts();
   const node = await cluster.bootstrap('node-1', { ports });
   await runTasks(node, 1, configureMounts);
@@ -96,7 +101,9 @@ async function createSeed(cluster: TestCluster, sizes: WorkloadSizes, report: Re
   await seedSecrets(files, { mountPath: 'secret', count: sizes.secrets, secretBytes: 32, formatPath });
   note(`${sizes.secrets} secrets`);
   await cluster.start();
-  await runTasks(node, sizes.policies, (send, n) => send(`sys/policies/acl/service-${n}`, { policy: buildServicePolicy(n) }));
+  await runTasks(node, sizes.policies, (send, n) =>
+    send(`sys/policies/acl/service-${n}`, { policy: buildServicePolicy(n) }),
+  );
   // Each write of a SPIFFE role reads all other roles, so concurrent writes would conflict.
   await runTasks(node, 1, async (send) => {
     for (let n = 0; n < sizes.policies; n++) await send(`auth/spiffe/role/service-${n}`, buildServiceRole(n));
@@ -106,7 +113,9 @@ async function createSeed(cluster: TestCluster, sizes: WorkloadSizes, report: Re
   await runTasks(node, Math.ceil(sizes.workloads / workloadsPerHost), async (send, n) => {
     hosts[n] = await seedHost(send, n, sizes);
   });
-  await node.until('the uses are stored', async () => /^lockstep_uses_queued 0$/m.test((await node.call('GET', 'sys/metrics')).text));
+  await node.until('the uses are stored', async () =>
+    /^lockstep_uses_queued 0$/m.test((await node.call('GET', 'sys/metrics')).text),
+  );
   note(`${sizes.workloads} workloads`);
   return { ports, rootToken: cluster.rootToken, hosts };
 }

@@ -59,13 +59,19 @@ interface SecretSeries {
 /** Fills the seeded mount to at least `stateBytes`. See {@link seedSecrets}. */
 export async function seedState(files: NodeFiles, { stateBytes, secretBytes }: SeedOptions): Promise<SeededRecords> {
   const count = Math.ceil(stateBytes / entryBytes) * countSecretsPerEntry(secretBytes);
-  const mount = await seedSecrets(files, { mountPath: seededMountPath, count, secretBytes, formatPath: formatSeededPath });
+  const mount = await seedSecrets(files, {
+    mountPath: seededMountPath,
+    count,
+    secretBytes,
+    formatPath: formatSeededPath,
+  });
   const records = await scanSeededRecords(files.dataDirectory, mount);
   assert(records.bytes >= stateBytes, `seeded only ${records.bytes} bytes`);
   return records;
 }
 
-const countSecretsPerEntry = (secretBytes: number): number => Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
+const countSecretsPerEntry = (secretBytes: number): number =>
+  Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
 
 /**
  * Applies KV writes to the state of the only node of a cluster, and then compacts its log past them. The result is the data
@@ -95,7 +101,11 @@ export async function seedSecrets({ dataDirectory, sealKeyFile }: NodeFiles, ser
   return mount.id;
 }
 
-async function applySecrets(state: StateDb, mount: MountId, { count, secretBytes, formatPath }: SecretSeries): Promise<void> {
+async function applySecrets(
+  state: StateDb,
+  mount: MountId,
+  { count, secretBytes, formatPath }: SecretSeries,
+): Promise<void> {
   const secretsPerEntry = countSecretsPerEntry(secretBytes);
   const data = Buffer.from(JSON.stringify({ value: 'x'.repeat(secretBytes) }));
   for (let first = 0; first < count; first += secretsPerEntry) {
