@@ -102,3 +102,8 @@ test('finds audit lines by either spelling, in the cluster and in files', async 
     );
   }
 });
+
+test("leads from an audit result's accessor to the token's holder", async () => {
+  const { accessor } = JSON.parse(await lockstep('audit query --user kim --operation patch --limit 1 -format=json'));
+  expect(await lockstep(`access -ns=shop -format=json ${accessor}`)).toContain(kim.entity_id);
+});
