@@ -113,8 +113,9 @@ async function* iterateIdentities(
     nextPolicies = policies,
   }: Subject & Login): readonly Candidate[] => {
     const subject = { scope, entityId, policies: nextPolicies };
-    const key = `${entityId} ${role?.path} ${nextPolicies.join()}`;
-    if (entityId === '' || role === undefined || seen.has(key) || !isRelevant(subject)) return [];
+    if (entityId === '' || role === undefined || !isRelevant(subject)) return [];
+    const key = `${entityId} ${role.path} ${nextPolicies.join()}`;
+    if (seen.has(key)) return [];
     seen.add(key);
     const refer = (): ObjectReference | null => referToEntity(context, scope, entityId);
     return [{ subject, role, refer, conditions: ['login'], baseline: { ...subject, policies: [] } }];

@@ -2,13 +2,14 @@ import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identi
 import type { ImpactedUse, ImpactReport } from '@lockstep/contract/access-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { findMountById } from '@lockstep/engine-system/mount-table';
+import { policyStorageKey } from '@lockstep/policy/keys';
 import { findValidToken, type PermissionSource, readIdentity } from '../../../request/authenticate.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
-import { isWithin } from '../../../request/scope.ts';
+import { isWithin, type Scope } from '../../../request/scope.ts';
 import { identifyCaller } from '../../../request/uses/identify-caller.ts';
 import { listDescendants, listRelatives, type ReportBody, type ReportContext } from './context.ts';
-import { findConsumedObject, findConsumedPrefix } from './engine-objects.ts';
+import { findConsumedObject, findConsumedPrefix, listFolders } from './engine-objects.ts';
 import { findLoss, type Loss } from './evaluate-use.ts';
 import { formatUse, isCallerVisible, isUseVisible } from './format-uses.ts';
 import { PageCollector } from './pages.ts';
@@ -28,6 +29,7 @@ import {
   iteratePathUses,
   type Use,
 } from './recorded-uses.ts';
+import { listPoliciesIn } from './policy-uses.ts';
 import { listLogins } from './references.ts';
 import { iterateTokens, listVariants, type Login, resolveAccess, type Subject } from './subjects.ts';
 
@@ -58,15 +60,22 @@ export async function reportImpact(
   );
   const callerIds = new Set<string>();
   const mayHaveTokens = createTokenTest(context);
+  const add = (use: Use, verdict: Verdict | undefined, hasTokens: boolean): void => {
+    if (verdict === undefined || !isUseVisible(context, use) || isOwnInspection(context, plan, use)) return;
+    found.add({ outcome: verdict.outcome, reason: verdict.reason, use, hasTokens });
+    callerIds.add(use.caller.id);
+  };
+  const judged = new Set<string>();
   for await (const caller of iterateAffectedCallers(context, last)) {
     const hasTokens = await mayHaveTokens(caller);
     const judge = createJudge(context, last, caller, hasTokens);
-    for await (const use of iterateCallerUses(context, caller)) {
-      const verdict = judge(use);
-      if (verdict === undefined || !isUseVisible(context, use) || isOwnInspection(context, plan, use)) continue;
-      found.add({ ...verdict, use, hasTokens });
-      callerIds.add(caller.id);
-    }
+    for await (const use of iterateCallerUses(context, caller)) add(use, judge(use), hasTokens);
+    judged.add(caller.id);
+  }
+  for await (const use of iterateAffectedUses(context, plan)) {
+    const { id, isRoleDeleted } = use.caller;
+    if (judged.has(id) || (isRoleDeleted && !(await mayHaveTokens(use.caller)))) continue;
+    add(use, pickWorst(undefined, listPathEffects(context, last, use), 'denied'), true);
   }
   const { items, total } = found.toPage();
   const impacted = await mapYielding(items, async ({ use, hasTokens, outcome, reason }) => {
@@ -104,30 +113,45 @@ function isOwnInspection({ host, call }: ReportContext, { removed }: Plan, use: 
   return token !== undefined && identifyCaller(token).id === use.caller.id;
 }
 
-/** Skips the callers whose paths, login and permissions depend on nothing that changes, without reading their uses. */
-async function* iterateAffectedCallers(context: ReportContext, stage: Stage): AsyncGenerator<Caller> {
-  const { overlay, scopes, paths, removed, logins, roleChanges } = stage.plan;
-  const seen = new Set<string>();
-  for (const { scope, path } of paths.values())
+/** Yields each use of a path whose object changes, once. */
+async function* iterateAffectedUses(context: ReportContext, { paths }: Plan): AsyncGenerator<Use> {
+  const merged = new Set<string>();
+  for (const [key, { scope, path }] of paths) {
+    await context.pace();
+    if (listFolders(key.slice(0, -1)).some((folder) => paths.has(folder))) continue;
     for (const level of path === '' ? [scope, ...(await listDescendants(context, scope))] : [scope])
-      for await (const { caller } of iteratePathUses(context, level, path)) {
-        if (!seen.has(caller.id) && isCallerVisible(context, caller)) yield caller;
-        seen.add(caller.id);
+      for await (const use of iteratePathUses(context, level, path)) {
+        const id = use.isMerged ? `${use.caller.id} ${use.capability} ${level.path}${use.path}` : '';
+        if (id === '' || !merged.has(id)) yield use;
+        merged.add(id);
       }
+  }
+}
+
+/** Yields the callers whose login or permissions depend on something that changes. */
+async function* iterateAffectedCallers(context: ReportContext, stage: Stage): AsyncGenerator<Caller> {
+  const { overlay, scopes, removed, logins, roleChanges } = stage.plan;
   if (scopes.size + removed.size + roleChanges.size === 0) return;
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
-    if (seen.has(caller.id) || !isCallerVisible(context, caller)) continue;
+    if (!isCallerVisible(context, caller)) continue;
     const { hits } = overlay;
     for (const scope of scopes.values()) {
       if (!isWithin(scope, caller.scope.id)) continue;
       await context.pace();
-      for (const subject of listVariants(caller)) resolveAccess(stage, subject, scope);
+      for (const subject of listVariants(caller)) readPermissionInputs(context, stage, subject, scope);
     }
     const hasChangedLogin = listLoginKeys(caller).some((key) => logins.has(key) || roleChanges.has(key));
     const hasOtherEntity = findNextEntityId(context, stage, caller) !== caller.entityId;
     if (overlay.hits > hits || hasChangedLogin || hasOtherEntity || listLostMounts(context, stage, caller).length > 0)
       yield caller;
   }
+}
+
+/** Reads the keys on which a subject's permissions depend. If only its namespace's policies change, that needs no ACL. */
+function readPermissionInputs(context: ReportContext, stage: Stage, subject: Subject, scope: Scope): void {
+  const { identity, policy } = scope.mounts;
+  if (scope.id !== subject.scope.id || stage.plan.overlay.hasWrites(identity)) resolveAccess(stage, subject, scope);
+  else for (const name of listPoliciesIn(context, scope, subject)) stage.state(policy).version(policyStorageKey(name));
 }
 
 /**
@@ -169,49 +193,48 @@ function createJudge(
   const afterLogin = (caller.isRoleDeleted ? [] : listNextSubjects(context, stage, current))
     .filter((next) => !isSame(next) || !isSame(current))
     .map((next) => compare(current, next));
-  const isApplied = (effect: Effect | undefined): effect is Effect =>
-    effect !== undefined && effect.change <= stage.step;
-  const lostMounts = listLostMounts(context, stage, caller);
-  const loginEffects = listLoginKeys(caller)
-    .map((key) => stage.plan.logins.get(key))
-    .filter(isApplied);
+  const ofMounts = pickWorst(undefined, listApplied(stage, listLostMounts(context, stage, caller)), 'denied');
+  const loginEffects = listLoginKeys(caller).map((key) => stage.plan.logins.get(key));
+  const ofLogin = pickWorst(ofMounts, listApplied(stage, loginEffects), 'denied-at-next-login');
   const nextOutcome = caller.nextPolicies === undefined ? 'may-be-denied' : 'denied-at-next-login';
   return (use) => {
     if (!hasTokens && caller.isRoleDeleted) return undefined;
-    const effects = [...lostMounts, ...listPathEffects(context, stage.plan, use), findWriteEffect(stage, use)].filter(
-      isApplied,
-    );
-    return [
-      ...toVerdicts([...effects, withTokens?.(use)], 'denied'),
-      ...toVerdicts(loginEffects, 'denied-at-next-login'),
-      ...toVerdicts(
-        afterLogin.map((find) => find(use)),
-        nextOutcome,
-      ),
-    ].sort((a, b) => outcomes.indexOf(a.outcome) - outcomes.indexOf(b.outcome))[0];
+    const now = pickWorst(ofLogin, [...listPathEffects(context, stage, use), withTokens?.(use)], 'denied');
+    const later = afterLogin.map((find) => find(use));
+    return pickWorst(now, later, nextOutcome);
   };
 }
 
-function toVerdicts(losses: readonly (Loss | undefined)[], ifCertain: Verdict['outcome']): readonly Verdict[] {
-  return losses
-    .filter((loss) => loss !== undefined)
-    .map(({ isCertain, reason }) => ({ outcome: isCertain ? ifCertain : 'may-be-denied', reason }));
+function pickWorst(
+  known: Verdict | undefined,
+  losses: readonly (Loss | undefined)[],
+  ifCertain: Verdict['outcome'],
+): Verdict | undefined {
+  let worst = known;
+  for (const loss of losses) {
+    if (loss === undefined) continue;
+    const outcome = loss.isCertain ? ifCertain : 'may-be-denied';
+    if (worst === undefined || outcomes.indexOf(outcome) < outcomes.indexOf(worst.outcome))
+      worst = { outcome, reason: loss.reason };
+  }
+  return worst;
 }
 
-function listPathEffects(
-  { host }: ReportContext,
-  { removed, objects }: Plan,
-  use: Use,
-): readonly (Effect | undefined)[] {
-  if (removed.size + objects.size === 0) return [];
+function listApplied({ step }: Stage, effects: readonly (Effect | undefined)[]): readonly Effect[] {
+  return effects.filter((effect): effect is Effect => effect !== undefined && effect.change <= step);
+}
+
+function listPathEffects({ host }: ReportContext, stage: Stage, use: Use): readonly Effect[] {
+  const { removed, objects, paths } = stage.plan;
+  if (paths.size === 0) return [];
   const { scope, path, capability, isMerged, isMissing } = use;
-  const mount = resolveMount(host, scope, 'read', path);
-  const object = isMissing ? undefined : (isMerged ? findConsumedPrefix : findConsumedObject)(mount, capability);
-  const containers = [...scope.ancestors, scope.id, mount?.view.id ?? ''];
-  return [
-    ...containers.map((id) => removed.get(id)),
+  const mount = isMissing || objects.size === 0 ? undefined : resolveMount(host, scope, 'read', path);
+  const object = (isMerged ? findConsumedPrefix : findConsumedObject)(mount, capability);
+  return listApplied(stage, [
+    ...[...scope.ancestors, scope.id, use.mount ?? ''].map((id) => removed.get(id)),
     object === undefined ? undefined : objects.get(scope.path + object),
-  ];
+    findWriteEffect(stage, use),
+  ]);
 }
 
 /** A deleted secret cannot be patched, and writing it again needs `create`. */
@@ -265,8 +288,8 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
 
 /** A login whose alias is gone gets a new entity, which like the empty ID has no policies or groups. */
 function findNextEntityId(context: ReportContext, stage: Stage, { scope, entityId, loginMount }: Caller): string {
+  if (!stage.plan.overlay.hasWrites(scope.mounts.identity)) return entityId;
   const [before, after] = [context.host.state(scope.mounts.identity), stage.state(scope.mounts.identity)];
-  if (before === after) return entityId;
   const login = listLogins(context, scope, readEntity(before, entityId)).find(({ mountId }) => mountId === loginMount);
   return login === undefined ? entityId : (findAliasByName(after, login.alias)?.ownerId ?? '');
 }

@@ -56,6 +56,8 @@ async function addCaller(context: ReportContext, found: LastUses, caller: Caller
     if (home !== undefined && !isHandedOver) markUsed(found, getEntityKey(home, entityId), lastMs);
   }
   const variants = listVariants(caller).map((subject) => cacheAccess(context.current, subject));
+  // The namespaces in which each of the caller's policies already has a use in the period.
+  const settled = new Set<string>();
   const runsPlan = uses.some(isPartOfPlan);
   for (const use of uses.filter(({ scope }) => isWithin(scope, context.scope.id))) {
     await context.pace();
@@ -65,10 +67,11 @@ async function addCaller(context: ReportContext, found: LastUses, caller: Caller
     };
     const object = findUsedObject(context, use);
     if (object !== undefined) mark(use.scope.path + object, !use.isMerged && !(runsPlan && use.revision !== undefined));
-    for (const access of variants.map((resolve) => resolve(use)))
-      if (access !== undefined && addHeldPolicies(context, found, access))
-        for (const { scope, policy } of listDecidingRules(context, access, use))
-          mark(getPolicyKey(scope, policy), !use.isMerged);
+    if (settled.has(use.scope.id)) continue;
+    const open = variants.filter((resolve) => addHeldPolicies(context, found, resolve(use)));
+    if (open.length === 0) settled.add(use.scope.id);
+    for (const { scope, policy } of open.flatMap((resolve) => listDecidingRules(context, resolve(use), use)))
+      mark(getPolicyKey(scope, policy), !use.isMerged);
   }
 }
 
@@ -85,8 +88,8 @@ function findUsedObject({ host }: ReportContext, use: Use): string | undefined {
 }
 
 /** Returns true if one of the policies has no known use in the period yet. */
-function addHeldPolicies(context: ReportContext, { held, certain }: LastUses, { grants }: Access): boolean {
-  const keys = grants.flatMap(({ scope, policies }) =>
+function addHeldPolicies(context: ReportContext, { held, certain }: LastUses, access: Access | undefined): boolean {
+  const keys = (access?.grants ?? []).flatMap(({ scope, policies }) =>
     policies
       .filter((name) => name !== defaultPolicyName && name !== rootPolicyName)
       .map((name) => getPolicyKey(scope, name)),

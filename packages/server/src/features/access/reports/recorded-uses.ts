@@ -41,11 +41,14 @@ export async function listCallerUses(context: ReportContext, caller: Caller): Pr
 export async function* iteratePathUses(context: ReportContext, scope: Scope, path: string): AsyncGenerator<Use> {
   const { host } = context;
   const iterate = path === '' || path.endsWith('/') ? stored.iterateUsesBelow : stored.iterateUsesOfPath;
+  const callers = new WeakMap<UseCaller, Caller>();
   for await (const use of iterate(host, scope, path)) {
     await context.pace();
     const home = findScope(host, NamespaceId(use.caller.namespace));
-    if (home !== undefined && isInPeriod(context, use.lastMs))
-      yield { ...use, caller: toCaller(await readRoles(context, home), home, use.caller) };
+    if (home === undefined || !isInPeriod(context, use.lastMs)) continue;
+    const caller = callers.get(use.caller) ?? toCaller(await readRoles(context, home), home, use.caller);
+    callers.set(use.caller, caller);
+    yield { ...use, caller };
   }
 }
 

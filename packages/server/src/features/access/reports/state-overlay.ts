@@ -18,6 +18,10 @@ export class StateOverlay {
     this.#base = base;
   }
 
+  hasWrites(mount: MountId): boolean {
+    return this.#writes.has(mount);
+  }
+
   /** Returns a mount's state after `step`. */
   read(mount: MountId, step = Infinity): ReadableState {
     const base = this.#base.state(mount);

@@ -106,17 +106,22 @@ export async function readRoles(context: ReportContext, scope: Scope): Promise<R
   return index;
 }
 
+const loginsByRole = new WeakMap<Grant, Login>();
+
 /** @param roleName - The role or user of a login, or a token role if `loginMount` is empty. */
 export function resolveLogin({ byLogin }: RoleIndex, loginMount: string, roleName: string): Login {
   const config = byLogin.get(`${loginMount}/`);
   const role = byLogin.get(`${loginMount || clusterMounts.token}/${roleName.toLowerCase()}`) ?? config;
-  const isExact = loginMount !== '' && config === undefined && role?.policyGlobs.length === 0;
-  return {
+  if (role === undefined) return { loginMount, role, isRoleDeleted: roleName !== '', nextPolicies: undefined };
+  const isExact = loginMount !== '' && config === undefined && role.policyGlobs.length === 0;
+  const login = loginsByRole.get(role) ?? {
     loginMount,
     role,
-    isRoleDeleted: roleName !== '' && role === undefined,
+    isRoleDeleted: false,
     nextPolicies: isExact ? listRolePolicies(role) : undefined,
   };
+  loginsByRole.set(role, login);
+  return login;
 }
 
 export function listRolePolicies({
