@@ -52,6 +52,18 @@ tests:
         eval_time: 16m
         exp_samples:
           - { labels: '{alertname="LockstepLeasesPaused", job="vault"}', value: 1 }
+  - name: a new containment and an unfinished one raise alerts, but an old one does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_containments{job="new", instance="a", state="contained"}', values: 0+0x9 1+0x6 }
+      - { series: 'lockstep_containments{job="old", instance="b", state="contained"}', values: 1+0x16 }
+      - { series: 'lockstep_containments{job="stuck", instance="c", state="ending"}', values: 1+0x16 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="LockstepPrincipalContained", job="new"}', value: 1 }
+          - { labels: '{alertname="LockstepContainmentUnfinished", job="stuck"}', value: 1 }
   - name: a wrong cluster time pages, and so do most clocks, but not one
     interval: 1m
     input_series:

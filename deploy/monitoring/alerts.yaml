@@ -130,6 +130,19 @@ groups:
         annotations:
           summary: '{{ $labels.job }} neither expires older leases nor rotates passwords since a restore, recovery or promotion'
           description: 'Review `lockstep lease resume -dry-run`, then run `lockstep lease resume`.'
+      - alert: LockstepPrincipalContained
+        expr: max by (job) (sum by (job, instance) (lockstep_containments)) > max by (job) (sum by (job, instance) (lockstep_containments offset 15m))
+        labels: { severity: ticket }
+        annotations:
+          summary: 'An operator of {{ $labels.job }} has contained a principal'
+          description: 'Run `lockstep contain status`, and replace or review what it lists.'
+      - alert: LockstepContainmentUnfinished
+        expr: max by (job) (lockstep_containments{state="ending"}) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.job }} has not revoked all credentials of a contained principal'
+          description: 'Run `lockstep contain status`. A database may be unreachable, or leases may be paused.'
       - alert: LockstepIssuanceLimited
         expr: max by (job) (max_over_time(lockstep_issuance_limits[1m])) > 0
         for: 5m

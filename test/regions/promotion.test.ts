@@ -22,6 +22,8 @@ const old = {
   renewedUser: '',
   lostUser: '',
   owner: '',
+  contained: '',
+  lostContained: '',
 };
 
 const [east, west, latecomer] = [cluster.getNode(0), cluster.getNode(1), cluster.getNode(3)];
@@ -133,6 +135,10 @@ test('the primary accepts writes that the standby never receives', async () => {
   old.token = await post(east, 'auth/token/create', { policies: ['default'] }, 'auth.client_token');
   old.secretId = await post(east, 'auth/approle/role/web/secret-id', {}, 'data.secret_id');
   old.serial = await post(east, 'pki/issue/web', { common_name: 'a.example' }, 'data.serial_number');
+  // Only a block can end a batch token.
+  for (const name of ['contained', 'lostContained'] as const)
+    old[name] = await post(east, 'auth/token/create', { policies: ['default'], type: 'batch' }, 'auth.client_token');
+  await post(east, 'sys/containment/contain', { principal: old.contained });
   const revoked = await leaseUser(east, 'long');
   const owner = await post(east, 'auth/token/create', { policies: ['db'], ttl: '1h' }, 'auth.client_token');
   Object.assign(old, { revokedUser: revoked.name, renewedUser: (await leaseUser(east, 'long', owner)).name });
@@ -151,6 +157,9 @@ test('the primary accepts writes that the standby never receives', async () => {
     post(east, 'pki/revoke', { serial_number: old.serial }),
     post(east, 'sys/leases/revoke', { lease_id: revoked.id }),
   ]);
+  expect(await post(east, 'sys/containment/contain', { principal: old.lostContained }, 'warnings')).toContain(
+    'not replicated',
+  );
   await east.process.kill();
   // Create the user again, as if the old primary had not reached the database.
   await database.query(`CREATE ROLE "${revoked.name}" ADMIN ${database.admin.username}`);
@@ -229,12 +238,16 @@ test('failback lists the lost writes without values, and repeats the revocations
   const { out, err } = await failBack('-dry-run');
   expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
   expect(out).toMatch(/mountClosed "(auth\/)?userpass\/"[^]*NOT repeated/);
-  expect(out).toContain('to repeat: 5.');
+  expect(out).toContain('to repeat: 6.');
   expect(out).not.toMatch(/plugh|WARNING/);
   expect((await logIn()).status).toBe(200);
-  for (const count of [5, 0])
+  const lookUp = async (token: string): Promise<number> =>
+    (await west.call('GET', 'auth/token/lookup-self', { token })).status;
+  expect([await lookUp(old.contained), await lookUp(old.lostContained)]).toEqual([403, 200]);
+  for (const count of [6, 0])
     expect(JSON.parse((await failBack('-format=json')).out)).toMatchObject({ repeated_facts: count, rejoins: true });
   expect((await logIn()).status).toBe(400);
+  expect(await lookUp(old.lostContained)).toBe(403);
   expect((await west.call('POST', 'auth/token/lookup', { body: { token: old.token } })).status).toBe(403);
   expect(getAt(await call(west, 'GET', `pki/cert/${old.serial}`), 'data.revocation_time')).toBeGreaterThan(0);
   await post(west, 'pki/revoke', { serial_number: old.lostSerial });

@@ -38,6 +38,7 @@ export async function openRestoreTestNode(
   const restorer = new SnapshotRestorer({
     clusterId,
     state,
+    host,
     sealController,
     consensus,
     pendingWrites,

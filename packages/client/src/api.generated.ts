@@ -46,6 +46,8 @@ export interface TypedMethods {
   readonly access: AccessService;
   /** Manages the members of the cluster. */
   readonly cluster: ClusterService;
+  /** Cuts off a stolen host, token or person. Every call requires sudo. */
+  readonly containment: ContainmentService;
   /** Streams changes as they are applied. */
   readonly event: EventService;
   /** Looks up, renews and revokes leases. */
@@ -377,6 +379,22 @@ export interface ClusterService {
   readonly autopilotConfiguration: (request?: ClusterAutopilotConfigurationRequest, options?: CallOptions) => Promise<Outcome<ClusterAutopilotConfigurationResponse>>;
   /** Updates the autopilot configuration. Unset fields are left unchanged. */
   readonly configureAutopilot: (request?: ClusterConfigureAutopilotRequest, options?: CallOptions) => Promise<Outcome<ClusterConfigureAutopilotResponse>>;
+}
+
+/** Cuts off a stolen host, token or person. Every call requires sudo. */
+export interface ContainmentService {
+  /** Blocks a principal, and starts to revoke everything that derives from it. */
+  readonly contain: (request: ContainmentContainRequest, options?: CallOptions) => Promise<Outcome<ContainmentContainResponse>>;
+  /** Returns what remains to be revoked, replaced or reviewed. */
+  readonly getContainmentStatus: (request: GetContainmentStatusRequest, options?: CallOptions) => Promise<Outcome<GetContainmentStatusResponse>>;
+  /** Removes items from the lists of the status. */
+  readonly dismissContainmentItems: (request: DismissContainmentItemsRequest, options?: CallOptions) => Promise<Outcome<DismissContainmentItemsResponse>>;
+  /** Rotates the static accounts that the principal read. */
+  readonly rotateExposedAccounts: (request: ContainmentRotateExposedAccountsRequest, options?: CallOptions) => Promise<Outcome<ContainmentRotateExposedAccountsResponse>>;
+  /** Allows new logins. Earlier credentials stay refused. */
+  readonly releaseContainment: (request: ReleaseContainmentRequest, options?: CallOptions) => Promise<Outcome<ReleaseContainmentResponse>>;
+  /** Lists the namespace's containments, including released ones. */
+  readonly listContainments: (request?: ListContainmentsRequest, options?: CallOptions) => Promise<Outcome<ListContainmentsResponse>>;
 }
 
 /** Streams changes as they are applied. */
@@ -2930,6 +2948,119 @@ export interface ClusterConfigureAutopilotRequest {
 }
 
 export type ClusterConfigureAutopilotResponse = Record<string, never>;
+
+export interface ContainmentContainRequest {
+  /** An entity, a login name, a SPIFFE ID, a token, an accessor or a serial number. */
+  readonly principal: string;
+  readonly dry_run?: boolean | undefined;
+  /** Spares the secret IDs, orphan tokens and certificates that the principal issued longer ago than this. */
+  readonly since?: string | undefined;
+  readonly reason?: string | undefined;
+  /** Allows a containment that blocks the call's own token. */
+  readonly force?: boolean | undefined;
+}
+
+export interface ContainmentContainResponse {
+  /** The data of the HTTP response: the containment, or the result of a dry run. */
+  readonly data: JsonObject;
+  readonly warnings: readonly string[];
+}
+
+export interface GetContainmentStatusRequest {
+  /** The containment's ID or principal. */
+  readonly principal: string;
+  readonly offset?: number | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface GetContainmentStatusResponse {
+  readonly containment: Containment;
+  /** True only if nothing remains. */
+  readonly is_resolved: boolean;
+  /** Absent until the first scan has ended. */
+  readonly scan_time?: string;
+  readonly ending: JsonObject;
+  readonly spared: JsonObject;
+  readonly revoked: JsonObject;
+  readonly valid_elsewhere: JsonObject;
+  readonly replace: JsonObject;
+  readonly review: JsonObject;
+  readonly dismissed: JsonObject;
+  readonly evidence: JsonObject;
+  readonly notes: readonly string[];
+}
+
+/** Times are in RFC 3339 format. */
+export interface Containment {
+  readonly id: string;
+  /** entity, login, spiffe-id, token, secret-id or certificate. */
+  readonly kind: string;
+  readonly name: string;
+  /** The entity, or the holder of the contained credential. */
+  readonly entity_id: string;
+  readonly entity_name: string;
+  /** ending, contained or released. */
+  readonly state: string;
+  readonly reason: string;
+  readonly contained_time: string;
+  readonly contained_by: string;
+  readonly spared_until?: string;
+  readonly released_time?: string;
+  readonly released_by: string;
+  /** API paths of the blocked objects. */
+  readonly paths: readonly string[];
+}
+
+export interface DismissContainmentItemsRequest {
+  /** The containment's ID or principal. */
+  readonly principal: string;
+  /** IDs or paths of items, or `evidence`. */
+  readonly items: readonly string[];
+  readonly reason?: string | undefined;
+}
+
+export interface DismissContainmentItemsResponse {
+  readonly dismissed: number;
+}
+
+export interface ContainmentRotateExposedAccountsRequest {
+  /** The containment's ID or principal. */
+  readonly principal: string;
+}
+
+export interface ContainmentRotateExposedAccountsResponse {
+  readonly rotated: readonly string[];
+  readonly failed: readonly FailedRotation[];
+  /** The number of accounts that this call did not try. */
+  readonly remaining: number;
+  readonly warnings: readonly string[];
+}
+
+export interface FailedRotation {
+  readonly path: string;
+  readonly error: string;
+}
+
+export interface ReleaseContainmentRequest {
+  /** The containment's ID or principal. */
+  readonly principal: string;
+}
+
+export interface ReleaseContainmentResponse {
+  readonly containment: Containment;
+  readonly warnings: readonly string[];
+}
+
+export interface ListContainmentsRequest {
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface ListContainmentsResponse {
+  readonly containments: readonly Containment[];
+  /** The `after` of the next page, or empty. */
+  readonly next: string;
+}
 
 export interface EventSubscribeRequest {
   /** Pattern of event types to receive. "*" matches any text, as in "kv-v2/*". */

@@ -30,6 +30,8 @@ export interface ClusterView {
    * @returns Base64, or undefined before fact version 7.
    */
   readonly signProvenance: (links: readonly Link[], binding: ProvenanceBinding) => string | undefined;
+  /** Reports whether a containment refuses one of the links. The server has already checked the caller's and a login's. */
+  readonly isContained: (links: readonly Link[]) => boolean;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

@@ -136,9 +136,9 @@ export type ContainmentStatus = ContainmentLists & {
   readonly containment: Containment;
   /** True if a whole scan found nothing, the lists are empty, and the evidence is complete or dismissed. */
   readonly is_resolved: boolean;
-  /** The end of the scan from which `ending` and `spared` come. While it is null, both are empty and mean nothing. */
+  /** The time of the scan from which `ending` and `spared` come. While it is null, the lists are incomplete. */
   readonly scan_time: string | null;
-  /** The credentials whose revocation the scans have recorded or started so far. */
+  /** The credentials that finished scans have found. A scan that a failover interrupts is not counted. */
   readonly revoked: CredentialCounts;
   readonly dismissed: {
     readonly total: number;

@@ -98,12 +98,15 @@ export interface Restore {
   readonly versionOffset: number;
   /** Log time minus cluster time after the restore. Requires fact version 6. */
   readonly timeOffsetMs: number;
+  /** Encoded CarriedContainments of the replaced state. Requires fact version 7. */
+  readonly containments: Uint8Array | undefined;
 }
 export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
   savedId: wire.text(1),
   timeMs: wire.uint(2),
   versionOffset: wire.uint(3),
   timeOffsetMs: wire.uint(4),
+  containments: wire.optionalBytes(5),
 });
 
 /** A forced recovery that an operator ran on a stopped node after permanent loss of quorum. */
@@ -404,6 +407,8 @@ export interface Restored {
   readonly timeMs: number;
   readonly versionOffset: number;
   readonly timeOffsetMs: number;
+  /** See Restore. */
+  readonly containments: Uint8Array | undefined;
 }
 export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   index: wire.uint(1),
@@ -411,6 +416,7 @@ export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   timeMs: wire.uint(3),
   versionOffset: wire.uint(4),
   timeOffsetMs: wire.uint(5),
+  containments: wire.optionalBytes(6),
 });
 
 /** A keyed checksum of the whole state (every storage key, version and value) at the given log index. */

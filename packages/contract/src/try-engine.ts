@@ -133,6 +133,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time'> = {
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
   findTrustBundle: () => Promise.resolve(undefined),
   signProvenance: () => undefined,
+  isContained: () => false,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,

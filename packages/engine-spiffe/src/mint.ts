@@ -176,9 +176,10 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
   };
 }
 
-/** Signs the links of the caller and of the SPIFFE ID. */
+/** Signs the links of the caller and of the SPIFFE ID. Throws `denied` if that ID is contained. */
 function signProvenance(call: Call, spiffeId: string, binding: ProvenanceBinding): string | undefined {
   const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), getLogTimeMs(call));
+  if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
   return call.cluster.signProvenance(appendLinks(call.caller?.provenance ?? [], [own]), binding);
 }
 

@@ -29,6 +29,8 @@ export interface LastRestoreRecord {
   /** Log index at which the restore took effect. */
   readonly index: LogIndex;
   readonly savedId: string;
+  /** See `Restore.containments`. */
+  readonly containments: Uint8Array | undefined;
   /** Minimum timestamp of the log entries that follow the restore. */
   readonly timeMs: number;
   /** Offset for value versions: a value's version is the log index of its last write plus this offset. */

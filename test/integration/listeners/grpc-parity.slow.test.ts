@@ -194,6 +194,7 @@ describe('protos and routes', () => {
     const exceptions = rpcs.filter((rpc) => isMarked(rpc) !== ['read', 'list', 'scan'].includes(rpc.route.operation));
     expect(exceptions.map(({ name }) => name).toSorted()).toEqual([
       ...['ReportImpact', 'ReportPrincipal'].map((name) => `AccessService.${name}`),
+      'ContainmentService.GetContainmentStatus',
       // This RPC maps to a read route but has a side effect: it creates a database user.
       'DatabaseService.GetCredentials',
       'LeaseService.LookupLease',

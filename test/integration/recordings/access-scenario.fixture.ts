@@ -11,6 +11,7 @@ import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated
 import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { type HostFact, hostFacts, type JobScheduled } from '@lockstep/server/apply/facts.generated';
+import { links } from './containment-scenario.fixture.ts';
 
 const farFutureMs = 2 ** 42;
 const renewal = { expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') };
@@ -184,6 +185,7 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
   await send({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
   const mount = mountId('closing/');
   const lease: Omit<Lease, 'id'> = {
+    links,
     mount,
     tokenId,
     issuedMs: 1,

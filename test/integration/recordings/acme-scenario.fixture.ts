@@ -1,4 +1,5 @@
 import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
+import { links } from './containment-scenario.fixture.ts';
 
 /**
  * Name of the ACME directory in this scenario. The test node cannot serve ACME clients, so the scenario writes the ACME
@@ -19,8 +20,9 @@ const config = {
   permittedRanges: ['10.1.0.0/16'],
   excludedRanges: ['10.1.0.1'],
 };
-const binding = { key: Buffer.alloc(32, 2), createdMs: 1, directory };
+const binding = { links, key: Buffer.alloc(32, 2), createdMs: 1, directory };
 const account = {
+  links,
   jwk: '{"crv":"P-256","kty":"EC","x":"AA","y":"AA"}',
   contacts: ['mailto:operations@example.com'],
   status: 'valid',

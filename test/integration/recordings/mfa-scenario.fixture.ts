@@ -4,6 +4,7 @@ import type { MountId } from '@lockstep/contract/ids';
 import { defaultTokenSettings } from '@lockstep/contract/token-settings';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
+import { links } from './containment-scenario.fixture.ts';
 
 interface ScenarioContext {
   readonly send: (request: RecordedRequest) => Promise<Reply>;
@@ -25,7 +26,14 @@ export async function runMfaScenario({ send, record }: ScenarioContext): Promise
     await send({ operation: 'delete', path: `identity/mfa/login-enforcement/${name}` });
     await send({ operation: 'delete', path: `identity/mfa/method/totp/${methodId}` });
   }
-  const origin = { entityId, mountId: 'mount', path: 'auth/people/login/mia', address: '127.0.0.1' };
+  const origin = {
+    role: 'mia',
+    links,
+    entityId,
+    mountId: 'mount',
+    path: 'auth/people/login/mia',
+    address: '127.0.0.1',
+  };
   const token = { displayName: 'mia', metadata: [], tokenSettings: defaultTokenSettings, payload: Buffer.from('mia') };
   const deferred = {
     aliasName: 'mia',

@@ -35,6 +35,7 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
+import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -98,6 +99,7 @@ export class BackwardCompatibilityScenario {
     await runTimerScenario(record);
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordFacts({ facts: usesScenarioFacts });
+    await this.#recordFacts({ facts: containmentScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),
@@ -317,7 +319,13 @@ export class BackwardCompatibilityScenario {
     this.#savedFile = await saveSnapshotToBuffer(this.#node);
     const { id: savedId } = await folder.write(once(this.#savedFile));
     await this.#write('secret/data/undone', { data: { by: 'the restore' } });
-    const restore = { savedId, timeMs: machine.lastTimeMs(), timeOffsetMs: 0, versionOffset: 0 };
+    const restore = {
+      savedId,
+      timeMs: machine.lastTimeMs(),
+      timeOffsetMs: 0,
+      versionOffset: 0,
+      containments: undefined,
+    };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);
     await waitUntil(() => state.restored !== undefined && restores.pending === undefined, 'the state is restored');

@@ -26,12 +26,14 @@ import {
   type TokenRecord,
 } from './token-record.ts';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
+import type { FactApplyContext } from '@lockstep/contract/engine';
+import { applyContainmentFact } from './containment/apply.ts';
 
 /**
  * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
  * identify the token to replace.
  */
-export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObject | undefined {
+export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactApplyContext): JsonObject | undefined {
   switch (fact.type) {
     case 'tokenSaltGenerated':
       // Never replace the salt: that would invalidate every token.
@@ -58,6 +60,12 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
     case 'roleRemoved':
       state.delete(tokenRoleStorageKey(decodeNamespaceId(fact.namespace), fact.name));
       return undefined;
+    case 'containmentStarted':
+    case 'containmentReleased':
+    case 'containmentScanned':
+    case 'containmentItemsStored':
+    case 'containmentPurged':
+      return applyContainmentFact(state, fact, at);
     default:
       return fact satisfies never;
   }

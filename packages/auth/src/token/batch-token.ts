@@ -5,6 +5,8 @@ import { batchTokenLeadMsMax, batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenEngineHost } from './token-host.ts';
 import { shiftTokenBack } from './token-record.ts';
+import { isBlocked } from './containment/blocks.ts';
+import { getTokenLinks } from './links.ts';
 
 /** Batch token prefix that Vault clients and secret scanners recognize. */
 const batchTokenPrefix = 'hvb.';
@@ -36,7 +38,7 @@ export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken' | 'timeOf
 
 /**
  * Decrypts a batch token. Returns undefined if the token was not issued by this cluster, has expired, is dated in the
- * future or has an invalid parent.
+ * future, is contained or has an invalid parent.
  */
 export function openBatchToken(
   host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
@@ -47,7 +49,7 @@ export function openBatchToken(
   if (issued === undefined) return undefined;
   if (nowMs >= issued.expiresMs || issued.createdMs > nowMs + batchTokenLeadMsMax) return undefined;
   const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
-  return isOrphaned ? undefined : issued;
+  return isOrphaned || isBlocked(state, () => getTokenLinks(issued)) ? undefined : issued;
 }
 
 /** Returns the record of a batch token that this cluster issued, even if the token is no longer valid. */

@@ -27,6 +27,7 @@ import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
 import { handOverLinks, provenanceFactVersion, requireLinksWithinLimit } from '@lockstep/contract/provenance';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { appendIdentityLinks, withLinks } from './links.ts';
+import { isBlocked } from './containment/blocks.ts';
 
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
@@ -173,6 +174,8 @@ function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: 
   const inherited = token.parentId === '' ? handOverLinks(call) : (call.caller?.provenance ?? []);
   const identity = { mount: call.mount, alias: { name, metadata: {} }, entityId: token.entityId };
   const linked = withLinks(token, name === '' ? inherited : appendIdentityLinks(inherited, identity, timeMs), timeMs);
+  if (name !== '' && isBlocked(call.state, () => linked.links))
+    throw new LockstepError('denied', 'permission denied: the entity_alias is contained');
   requireLinksWithinLimit(linked.links);
   return linked;
 }

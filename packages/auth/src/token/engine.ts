@@ -289,5 +289,5 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
 /** The token engine's `apply` function on its own, for callers that do not have a `TokenEngineHost`. */
 export const tokenFactApplier: Pick<Engine, 'apply' | 'decodeFact'> = {
   decodeFact: (fact) => tokenFacts.decode(fact),
-  apply: (state, fact) => applyTokenFact(state, tokenFacts.decode(fact)),
+  apply: (state, fact, at) => applyTokenFact(state, tokenFacts.decode(fact), at),
 };

@@ -199,6 +199,162 @@ export const dependentsQueuedCodec: wire.MessageCodec<DependentsQueued> = wire.m
   namespaces: wire.repeatedText(2),
 });
 
+/** Allows links that are newer than the release. */
+export interface ContainmentReleased {
+  readonly key: string;
+  readonly logTimeMs: number;
+  /** Cluster time, for display. */
+  readonly releasedMs: number;
+  readonly releasedBy: string;
+}
+export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = wire.message({
+  key: wire.text(1),
+  logTimeMs: wire.uint(2),
+  releasedMs: wire.uint(3),
+  releasedBy: wire.text(4),
+});
+
+/**
+ * Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. All facts about
+ * containments require fact version 7.
+ */
+export interface Containment {
+  /** `<namespace ID>/<ID>`. */
+  readonly key: string;
+  /** Values of `Link.principal`. The first identifies the contained principal. */
+  readonly principals: readonly string[];
+  /** Log time at which the containment was started or last widened. */
+  readonly blockedMs: number;
+  /** Log time up to which handovers are spared, or 0. */
+  readonly sparedUntilMs: number;
+  readonly kind: string;
+  /** A restore's log entry omits this field and the following ones. */
+  readonly name: string;
+  /** ID of the top-level namespace whose limits apply. */
+  readonly tenant: string;
+  /** The entity, or the holder of the contained credential. */
+  readonly entityId: string;
+  readonly entityName: string;
+  /** API paths of the blocked objects. */
+  readonly paths: readonly string[];
+  readonly reason: string;
+  readonly containedBy: string;
+  /** Cluster time of the first request, for display. */
+  readonly containedMs: number;
+  /** Log time before which the principal made no request, or 0 if it is unknown. */
+  readonly createdMs: number;
+  /** The ID under which the uses of a contained token are recorded, and the token's policies. */
+  readonly callerId: string;
+  readonly policies: readonly string[];
+  readonly release: ContainmentReleased | undefined;
+  /** The name that the operator gave, unless it may be a credential. */
+  readonly foundAs: string;
+}
+export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
+  key: wire.text(1),
+  principals: wire.repeatedText(2),
+  blockedMs: wire.uint(3),
+  sparedUntilMs: wire.uint(4),
+  kind: wire.text(5),
+  name: wire.text(6),
+  tenant: wire.text(7),
+  entityId: wire.text(8),
+  entityName: wire.text(9),
+  paths: wire.repeatedText(10),
+  reason: wire.text(11),
+  containedBy: wire.text(12),
+  containedMs: wire.uint(13),
+  createdMs: wire.uint(14),
+  callerId: wire.text(15),
+  policies: wire.repeatedText(16),
+  release: wire.embed(17, containmentReleasedCodec),
+  foundAs: wire.text(18),
+});
+
+/** The result of the latest scan. Used both in the log and in the state. */
+export interface ContainmentScan {
+  readonly key: string;
+  /** Cluster time at which this state received the blocks. */
+  readonly startedMs: number;
+  /** Cluster time of the scan, or 0 before the first. */
+  readonly scannedMs: number;
+  /** Whether the scan found nothing to revoke. */
+  readonly isFinished: boolean;
+  /** The members `ending`, `spared` and `revoked` of the status, in JSON. */
+  readonly credentialsJson: string;
+  /** The reasons why the items may be incomplete. */
+  readonly problems: readonly string[];
+}
+export const containmentScanCodec: wire.MessageCodec<ContainmentScan> = wire.message({
+  key: wire.text(1),
+  startedMs: wire.uint(2),
+  scannedMs: wire.uint(3),
+  isFinished: wire.bool(4),
+  credentialsJson: wire.text(5),
+  problems: wire.repeatedText(6),
+});
+
+/** Something that an operator must replace, review or wait for. */
+export interface ContainmentItem {
+  readonly id: string;
+  readonly kind: string;
+  readonly namespace: string;
+  /** API path, relative to the mount if the item has one. */
+  readonly path: string;
+  /** The mount's ID, and the name of the secret or role in it. A change has no name. */
+  readonly mount: string;
+  readonly name: string;
+  /** The secret's revision when the item was listed. */
+  readonly revision: string;
+  readonly isCertain: boolean;
+  readonly lastUsedMs: number;
+  /** Time at which the issued credentials have expired, or 0. */
+  readonly validUntilMs: number;
+  /** The containment's `blocked_ms` when the item was listed. */
+  readonly blockedMs: number;
+  readonly dismissedMs: number;
+  readonly dismissedBy: string;
+  readonly reason: string;
+  /** The mount's path when the item was listed. */
+  readonly mountPath: string;
+}
+export const containmentItemCodec: wire.MessageCodec<ContainmentItem> = wire.message({
+  id: wire.text(1),
+  kind: wire.text(2),
+  namespace: wire.text(3),
+  path: wire.text(4),
+  mount: wire.text(5),
+  name: wire.text(6),
+  revision: wire.text(7),
+  isCertain: wire.bool(8),
+  lastUsedMs: wire.uint(9),
+  validUntilMs: wire.uint(10),
+  blockedMs: wire.uint(11),
+  dismissedMs: wire.uint(12),
+  dismissedBy: wire.text(13),
+  reason: wire.text(14),
+  mountPath: wire.text(15),
+});
+
+export interface ContainmentItemsStored {
+  readonly key: string;
+  readonly items: readonly ContainmentItem[];
+}
+export const containmentItemsStoredCodec: wire.MessageCodec<ContainmentItemsStored> = wire.message({
+  key: wire.text(1),
+  items: wire.repeatedEmbed(2, containmentItemCodec),
+});
+
+/** Deletes items of a deleted namespace's containment. Without items, deletes the containment and its blocks. */
+export interface ContainmentPurged {
+  readonly key: string;
+  readonly itemIds: readonly string[];
+}
+export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = wire.message({
+  key: wire.text(1),
+  itemIds: wire.repeatedText(2),
+});
+
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
@@ -209,7 +365,12 @@ export type TokenFact =
   | ({ readonly type: 'dependentsCleanedUp' } & DependentsCleanedUp)
   | ({ readonly type: 'roleStored' } & TokenRole)
   | ({ readonly type: 'roleRemoved' } & RoleRemoved)
-  | ({ readonly type: 'dependentsQueued' } & DependentsQueued);
+  | ({ readonly type: 'dependentsQueued' } & DependentsQueued)
+  | ({ readonly type: 'containmentStarted' } & Containment)
+  | ({ readonly type: 'containmentReleased' } & ContainmentReleased)
+  | ({ readonly type: 'containmentScanned' } & ContainmentScan)
+  | ({ readonly type: 'containmentItemsStored' } & ContainmentItemsStored)
+  | ({ readonly type: 'containmentPurged' } & ContainmentPurged);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -221,6 +382,11 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   roleStored: [8, tokenRoleCodec],
   roleRemoved: [9, roleRemovedCodec],
   dependentsQueued: [10, dependentsQueuedCodec],
+  containmentStarted: [11, containmentCodec],
+  containmentReleased: [12, containmentReleasedCodec],
+  containmentScanned: [13, containmentScanCodec],
+  containmentItemsStored: [14, containmentItemsStoredCodec],
+  containmentPurged: [15, containmentPurgedCodec],
 });
 
 export interface TokenRecord {
@@ -234,4 +400,34 @@ export const tokenRecordCodec: wire.MessageCodec<TokenRecord> = wire.message({
   issued: wire.embed(1, issuedTokenCodec),
   renewedMs: wire.uint(2),
   isReleased: wire.bool(3),
+});
+
+/** The effect of one containment on one principal. Times are log times. */
+export interface Block {
+  /** The containment's key. */
+  readonly key: string;
+  readonly blockedMs: number;
+  readonly sparedUntilMs: number;
+  readonly releasedMs: number;
+}
+export const blockCodec: wire.MessageCodec<Block> = wire.message({
+  key: wire.text(1),
+  blockedMs: wire.uint(2),
+  sparedUntilMs: wire.uint(3),
+  releasedMs: wire.uint(4),
+});
+
+export interface Blocks {
+  readonly blocks: readonly Block[];
+}
+export const blocksCodec: wire.MessageCodec<Blocks> = wire.message({
+  blocks: wire.repeatedEmbed(1, blockCodec),
+});
+
+/** The containments that a restore keeps. */
+export interface CarriedContainments {
+  readonly containments: readonly Containment[];
+}
+export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = wire.message({
+  containments: wire.repeatedEmbed(1, containmentCodec),
 });

@@ -12,6 +12,7 @@ import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 import { appendLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { getTokenLinks } from './links.ts';
+import { isBlocked } from './containment/blocks.ts';
 
 /** A validated token. `id` is its keyed hash; the token value is not stored. */
 export type Token = TokenRecord;
@@ -19,7 +20,7 @@ export type Token = TokenRecord;
 export type TokenLookupResult =
   | { readonly kind: 'alive'; readonly token: Token }
   /** The token is invalid. Reason `ancestor` means that one of its ancestor tokens is expired, used up or revoked. */
-  | { readonly kind: 'refused'; readonly reason: 'unknown' | 'expired' | 'used-up' | 'ancestor' };
+  | { readonly kind: 'refused'; readonly reason: 'unknown' | 'expired' | 'used-up' | 'blocked' | 'ancestor' };
 
 type TokenState = Pick<ReadableState, 'get'>;
 
@@ -89,6 +90,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
 function validateRecord(state: TokenState, token: Token, nowMs: number): TokenLookupResult {
   const reason = getInvalidReason(state, token, nowMs);
   if (reason !== undefined) return { kind: 'refused', reason };
+  if (isBlocked(state, () => readTokenLinks(state, token))) return { kind: 'refused', reason: 'blocked' };
   let child = token;
   for (let generation = 0; child.parentId !== ''; generation++) {
     const parent = readRecord(state, child.parentId);

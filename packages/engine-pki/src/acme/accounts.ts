@@ -114,6 +114,7 @@ async function verifyExternalAccountBinding(
   if (alg !== 'HS256' || url !== header.url) return reject('must be signed with HS256 for the same URL');
   if (existing === undefined || existing.directory !== directory.path || !(await hasValidEabMac(jws, existing.key)))
     return reject('is unknown, already used, or has an invalid signature');
+  if (call.cluster.isContained(existing.links)) return reject('is revoked');
   if (wasWrittenBeforeRollback(call, eabStorageKey(kid)))
     return reject('predates a restore or recovery: request a new one');
   if (parseJwk(parseJwsPayload(jws)).json !== jwk.json) return reject('must contain the account key');

@@ -131,6 +131,7 @@ export function requireAccount({ call, directory, header }: AcmeRequest): Stored
   if (account.directory !== directory.path)
     throw new AcmeProblem('accountDoesNotExist', 'the account that kid names does not exist in this directory');
   requireUsableAccount(directory, account);
+  if (call.cluster.isContained(account.links)) throw new AcmeProblem('unauthorized', 'the account is deactivated');
   return { id, account };
 }
 

@@ -7,10 +7,11 @@ import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.t
 import { toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeContext } from './node-context.ts';
 import { maintainClusterTime } from '../features/time/maintain-time.ts';
+import { ContainmentScanner } from '../features/containment/scanner.ts';
 
 /** Starts the leader's background work: removing expired records and running scheduled jobs. */
 export function startLeaderJobs(
-  options: Pick<NodeContext, 'sealController' | 'consensus' | 'log' | 'host'> & {
+  options: Pick<NodeContext, 'sealController' | 'consensus' | 'log' | 'host' | 'flushMembers'> & {
     readonly opened: AsyncDisposableStack;
   },
 ): {
@@ -48,5 +49,24 @@ export function startLeaderJobs(
     onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
   });
   opened.defer(() => due.close());
+  startContainmentScans(options, isDue);
   return { sweeper, due };
+}
+
+/** A scan can take minutes, so it does not share the timer of the other sweeps. */
+function startContainmentScans(
+  { host, log, opened, flushMembers }: Parameters<typeof startLeaderJobs>[0],
+  shouldRun: () => boolean,
+): void {
+  const stopping = new AbortController();
+  const scanner = new ContainmentScanner({ host, flushMembers, signal: stopping.signal });
+  const timer = new ExpirySweeper({
+    shouldRun,
+    sweep: async () => ({ keys: 1, isMore: await scanner.run() }),
+    onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
+  });
+  opened.defer(() => {
+    stopping.abort();
+    return timer.close();
+  });
 }

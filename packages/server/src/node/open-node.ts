@@ -381,7 +381,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   });
   dependencies.autopilot.connect(host);
   startHeadPublisher(host);
-  const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened });
+  const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened, flushMembers });
   metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload, sweeper, due }));
   const readiness = new ReadinessMonitor(host, sealController);
   registerStateGauges(host, { ...dependencies, readiness });

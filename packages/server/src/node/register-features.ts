@@ -40,6 +40,7 @@ import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts
 import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
 import type { NodeConfig } from './config.ts';
 import { nodeRoutes } from './node-routes.ts';
+import { containmentRoutes } from '../features/containment/routes.ts';
 
 export interface FeatureOptions {
   readonly consensus: Consensus;
@@ -77,6 +78,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
       { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
       { path: 'sys/', id: mounts.token, engine: sessionRoutes(host) },
+      { path: 'sys/', id: mounts.token, engine: containmentRoutes(host, options.flushMembers), isNamespaced: true },
       { path: 'sys/', id: mounts.namespace, engine: namespaceRoutes(host) },
       { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine, isNamespaced: true },
       { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole, isNamespaced: true },

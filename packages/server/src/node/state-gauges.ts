@@ -10,6 +10,7 @@ import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import type { Host } from '../request/host.ts';
 import type { NodeContext } from './node-context.ts';
 import { registerTimeGauges } from '../features/time/time-gauges.ts';
+import { registerContainmentGauge } from '../features/containment/gauge.ts';
 
 interface GaugeDependencies
   extends Pick<NodeContext, 'config' | 'metrics' | 'sealController' | 'wallMs' | 'readiness'> {
@@ -31,6 +32,7 @@ export function registerStateGauges(
   registerSecretRotationGauge(metrics.registry, { sealController, host, wallMs }, isReporting);
   const canReadState = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
   registerPauseGauge(metrics.registry, host, canReadState);
+  registerContainmentGauge(metrics.registry, host, canReadState);
   const clusterTimeMs = (): number | undefined =>
     readiness.isCaughtUp && canReadState() ? host.estimateNowMs(wallMs()) : undefined;
   registerTimeGauges(metrics.registry, clusterTimeMs, wallMs);

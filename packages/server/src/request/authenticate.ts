@@ -28,6 +28,8 @@ import { type NamespaceAcl, combineNamespaceAcls, keepDenyRules } from '@lockste
 import { aliasStorageKey } from '@lockstep/auth/identity/keys';
 import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
 import { rootPolicyName } from '@lockstep/policy/built-in';
+import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { getTokenLinks } from '@lockstep/auth/token/links';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findAuditedWorkload } from './audit/audited-workload.ts';
@@ -89,6 +91,8 @@ export function authenticateRequest(
   const token =
     findValidToken(host, request.token, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
+  // A batch token has no `token-alive`, so its request must depend on the blocks themselves.
+  if (isBatchToken(token) && isBlocked(host.state(clusterMounts.token), () => getTokenLinks(token))) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token, () => findAuditedWorkload(host, token));
   else if (!unwrapPaths.test(request.path)) return undefined;

@@ -9,6 +9,7 @@ import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-n
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { signLinks } from '@lockstep/auth/token/signed-links';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
+import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { EngineRunner, StateReader } from './host-interfaces.ts';
@@ -61,6 +62,7 @@ export function createClusterView(
     },
     signProvenance: (links, binding) =>
       host.factVersion < provenanceFactVersion ? undefined : signLinks(host.state(clusterMounts.token), links, binding),
+    isContained: (links) => isBlocked(host.state(clusterMounts.token), () => links),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {

@@ -49,6 +49,7 @@ import { UseRecorder } from './uses/use-recorder.ts';
 import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
+import { withCarriedBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { OffloadTask } from '../offload/run-offloaded-function.ts';
 
 export interface HostOptions {
@@ -120,7 +121,9 @@ export class Host implements Authorizer, EngineRunner {
   }
 
   state(mount: MountId): ReadableState {
-    const state = this.#options.state.mountState(mount);
+    const stored = this.#options.state.mountState(mount);
+    const carried = mount === clusterMounts.token ? this.carriedContainments : undefined;
+    const state = carried === undefined ? stored : withCarriedBlocks(stored, carried);
     return this.#tracking.getStore()?.reads?.track(mount, state) ?? state;
   }
 
@@ -154,6 +157,11 @@ export class Host implements Authorizer, EngineRunner {
     // Not tracked: a rewind invalidates transactions through `decidedMs`.
     const { state } = this.#options;
     return readTimeRewinds(state.mountState(internalMountId), state.restored);
+  }
+
+  /** `Restore.containments` of the last restore. */
+  get carriedContainments(): Uint8Array | undefined {
+    return this.#options.state.restored?.containments;
   }
 
   get restoredMs(): number {

@@ -6,7 +6,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
-import { provenanceClaim } from '@lockstep/contract/provenance';
+import { provenanceClaim, createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcConfigStorageKey } from '../keys.ts';
 import { jwksCacheSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
@@ -103,7 +103,9 @@ async function introspect(
       },
     );
     const entity = readEntity(call.state, payload.sub ?? '');
-    const isActive = entity !== undefined && !entity.isDisabled;
+    const issuedMs = 1000 * (payload.iat ?? 0) + call.cluster.time().offsetMs;
+    const link = createLink(derivePrincipal(call.namespace.id, 'entity', payload.sub ?? ''), issuedMs);
+    const isActive = entity !== undefined && !entity.isDisabled && !call.cluster.isContained([link]);
     return {
       reply: rawJsonReply(isActive ? { active: true } : { active: false, error: 'entity was not found or disabled' }),
     };

@@ -13,8 +13,9 @@ import type { ReadableState } from '@lockstep/contract/state';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import { listChildNamespaces } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { childNameCountKey, childNamespacePrefix } from '@lockstep/engine-system/namespaces/keys';
 import type { EngineRunner, StateReader } from '../../request/host-interfaces.ts';
 import { type CredentialMount, findMountedEngine, listCredentialMounts } from '../../request/resolve-mount.ts';
 import { getRecordScope, getRoutingState, type Scope } from '../../request/scope.ts';
@@ -30,8 +31,9 @@ type ScanCall = Pick<Call, 'now' | 'signal'>;
 /** Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion. */
 export async function* scanCredentials(host: EngineRunner, call: ScanCall, top: Scope): AsyncGenerator<Credential> {
   for await (const scope of scanScopes(host, top)) {
-    yield* scanTokens(host, call, scope);
+    // Leases come first, because an older lease loses its links when its token is revoked.
     yield* scanLeases(host, call, scope);
+    yield* scanTokens(host, call, scope);
     for (const mount of listCredentialMounts(host, scope.id)) yield* scanMount(host, call, scope, mount);
   }
 }
@@ -39,8 +41,13 @@ export async function* scanCredentials(host: EngineRunner, call: ScanCall, top: 
 /** Yields a namespace and then its descendants. */
 export async function* scanScopes(host: StateReader, scope: Scope): AsyncGenerator<Scope> {
   yield scope;
-  for (const child of await listChildNamespaces(getScanState(host, clusterMounts.namespace), scope.id))
-    yield* scanScopes(host, getRecordScope(child));
+  const state = getScanState(host, clusterMounts.namespace);
+  if (state.get(childNameCountKey(scope.id)) === undefined) return;
+  const prefix = childNamespacePrefix(scope.id);
+  for await (const key of scanKeys(state, prefix)) {
+    const child = findChildIgnoringCase(state, scope.id, key.slice(prefix.length));
+    if (child !== undefined) yield* scanScopes(host, getRecordScope(child));
+  }
 }
 
 export async function* scanTokens(

@@ -15,7 +15,7 @@ import {
 } from '@lockstep/auth/token/lookup';
 import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace, MountId } from '@lockstep/contract/ids';
 import { derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { Secret } from '@lockstep/contract/secret';
@@ -25,6 +25,8 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
+import { appRoles } from '@lockstep/auth/approle/find-role';
+import { storageKeyBytesMax } from '@lockstep/storage/limits';
 import type { Authorizer, EngineRunner } from '../../request/host-interfaces.ts';
 import { listCredentialMounts } from '../../request/resolve-mount.ts';
 import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
@@ -110,6 +112,8 @@ export async function findPrincipals(
   const search = { host, call, scope: getCallScope(call), text, spelling };
   const found: ResolvedPrincipal[] = [];
   for (const foundBy of spelling === undefined ? spellings : [spelling]) {
+    // Only a batch token is longer than a storage key.
+    if (foundBy !== 'token' && Buffer.byteLength(text) > storageKeyBytesMax / 2) continue;
     // These names are generated, and finding them takes a scan.
     if (found.length > 0 && (foundBy === 'secret-id' || foundBy === 'database-user')) break;
     for (const match of await finders[foundBy](search))
@@ -228,7 +232,12 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
   if (text.startsWith('spiffe://'))
     add('spiffe-id', 'spiffe-id', `spiffe-id:${text}`, derivePrincipal(scope.id, 'login', text));
   for (const { mount, name } of listLoginNames(search))
-    add('login', 'login', `login:${removePrefix(mount.path, 'auth/')}${name}`, deriveLoginPrincipal(mount, name));
+    add(
+      'login',
+      'login',
+      `login:${removePrefix(mount.path, 'auth/')}${removeAuthPath(text, mount)}`,
+      deriveLoginPrincipal(mount, name),
+    );
   for (const { mount, prefix, text: id } of listSecretIdNames(search))
     add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));
   const found: ResolvedPrincipal[] = [];
@@ -243,18 +252,25 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
   return found;
 }
 
-type AuthMount = Pick<MountView, 'namespace' | 'accessor' | 'path'>;
+type AuthMount = Pick<MountView, 'id' | 'namespace' | 'accessor' | 'path'> & { readonly kind: string };
 
 function listAuthMounts({ host, scope }: Search): readonly AuthMount[] {
   return [tokenMountRecord, ...readMountTable(getRoutingState(host, scope.mounts)).mounts]
     .filter((mount) => getMountClass(mount) === 'auth')
-    .map(({ accessor, path }) => ({ namespace: scope.id, accessor, path }));
+    .map((mount) => ({ ...mount, id: MountId(mount.id), namespace: scope.id }));
 }
 
-/** Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. An AppRole's alias is its role ID. */
+/** Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. After a mount, `NAME` may be an AppRole. */
 function listLoginNames(search: Search): readonly { readonly mount: AuthMount; readonly name: string }[] {
   if (search.text.startsWith('spiffe://')) return [];
-  return listAuthMounts(search).map((mount) => ({ mount, name: removeAuthPath(search.text, mount) }));
+  return listAuthMounts(search).map((mount) => {
+    const name = removeAuthPath(search.text, mount);
+    const mayBeRole = mount.kind === 'approle' && name !== search.text && /^[\w.-]{1,512}$/.test(name);
+    return {
+      mount,
+      name: (mayBeRole ? appRoles.find(getScanState(search.host, mount.id), name)?.roleId : undefined) ?? name,
+    };
+  });
 }
 
 function listSecretIdNames({ host, scope, text }: Search) {
@@ -267,7 +283,11 @@ function listSecretIdNames({ host, scope, text }: Search) {
     }));
 }
 
-function findAliasOwner({ host, scope }: Search, { accessor }: AuthMount, name: string): Entity | undefined {
+function findAliasOwner(
+  { host, scope }: Search,
+  { accessor }: Pick<AuthMount, 'accessor'>,
+  name: string,
+): Entity | undefined {
   const state = getScanState(host, scope.mounts.identity);
   const alias = findAliasByName(state, { mountAccessor: accessor, name, isGroupAlias: false });
   // SPIFFE IDs are case-sensitive.
@@ -284,7 +304,7 @@ function isAccessor(search: Search, accessor: string): boolean {
   return search.text === (isAuditHash(search) ? search.host.audit.fingerprint(accessor) : accessor);
 }
 
-function removeAuthPath(text: string, { path }: AuthMount): string {
+function removeAuthPath(text: string, { path }: Pick<AuthMount, 'path'>): string {
   return removePrefix(text, text.startsWith(path) ? path : removePrefix(path, 'auth/'));
 }
 

@@ -21,6 +21,7 @@ import {
   type NamespaceFact,
   namespaceFacts,
 } from '@lockstep/engine-system/namespaces/facts.generated';
+import { containmentPrefix, itemsPrefix } from '@lockstep/auth/token/containment/records';
 import { type ConditionalBatch, hasMountCleanupWork, toHostFactRecord } from './sweep-mounts.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
@@ -58,7 +59,11 @@ export async function buildClosingBatch(
 
 /** Builds the next batch of step 4. No fact can add a key any more, so an empty scan is final. */
 export async function buildPurgeBatch(host: StateReader, scope: Scope): Promise<ConditionalBatch> {
-  const others = [...(await buildTokenStoreFacts(host, scope)), ...(await buildJobCancellationFacts(host, scope))];
+  const others = [
+    ...(await buildTokenStoreFacts(host, scope)),
+    ...(await buildJobCancellationFacts(host, scope)),
+    ...(await buildContainmentPurgeFacts(host, scope)),
+  ];
   if (others.length > 0) return toBatch(others);
   for (const mount of Object.values(scope.mounts)) {
     const keys = await host.state(mount).keys({ prefix: '', limit: keysPerExpirySweepMax });
@@ -85,6 +90,19 @@ async function buildTokenStoreFacts(host: StateReader, { id: namespace }: Scope)
     return { type: 'tokenRevoked', id: Buffer.from(state.get(key) ?? []).toString(), orphansChildren: false };
   };
   return keys.map((key) => ({ mount, factVersion: host.factVersion, fact: tokenFacts.encode(toFact(key)) }));
+}
+
+/** Builds the next fact that removes the namespace's containments from the token store. */
+async function buildContainmentPurgeFacts(host: StateReader, scope: Scope): Promise<readonly FactRecord[]> {
+  const mount = clusterMounts.token;
+  const [first] = await host.state(mount).keys({ prefix: `${containmentPrefix}${scope.id}/`, limit: 1 });
+  if (first === undefined) return [];
+  const key = first.slice(containmentPrefix.length);
+  const items = await host.state(mount).keys({ prefix: itemsPrefix(key), limit: keysPerExpirySweepMax });
+  const itemIds = items.map((item) => item.slice(itemsPrefix(key).length));
+  return [
+    { mount, factVersion: host.factVersion, fact: tokenFacts.encode({ type: 'containmentPurged', key, itemIds }) },
+  ];
 }
 
 async function buildAbandonedLeaseFacts(host: StateReader, { mounts }: Scope): Promise<readonly FactRecord[]> {

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { CarryoverHost } from '../containment/carryover.ts';
 import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
@@ -110,7 +110,7 @@ export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pull: SnapshotDownloader;
-  readonly host: LogWriter;
+  readonly host: CarryoverHost;
   readonly log: Logger;
   readonly opened: AsyncDisposableStack;
   readonly wallMs: () => number;

@@ -75,6 +75,14 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     AutopilotConfiguration: { operation: 'read', path: 'sys/storage/raft/autopilot/configuration' },
     ConfigureAutopilot: { operation: 'write', path: 'sys/storage/raft/autopilot/configuration' },
   },
+  'lockstep.sys.v1.ContainmentService': {
+    Contain: { operation: 'write', path: 'sys/containment/contain', dataField: 'data' },
+    GetContainmentStatus: { operation: 'write', path: 'sys/containment/status' },
+    DismissContainmentItems: { operation: 'write', path: 'sys/containment/dismiss' },
+    RotateExposedAccounts: { operation: 'write', path: 'sys/containment/rotate' },
+    ReleaseContainment: { operation: 'write', path: 'sys/containment/release' },
+    ListContainments: { operation: 'read', path: 'sys/containment' },
+  },
   'lockstep.sys.v1.EventService': {
     Subscribe: { operation: 'read', path: 'sys/events/subscribe/{event_types*}' },
   },

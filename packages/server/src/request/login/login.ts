@@ -12,6 +12,9 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { MfaValidation } from '@lockstep/contract/login-mfa';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { appendIdentityLinks } from '@lockstep/auth/token/links';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
@@ -62,16 +65,27 @@ export function buildLoginFacts(host: TokenVerifier, login: LoginRequest): Login
 }
 
 function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
-  const { request, call, grant, validation } = accepted;
+  const { request, call, validation } = accepted;
+  const canStoreLinks = call.factVersion >= provenanceFactVersion;
+  const grant = canStoreLinks ? accepted.grant : { ...accepted.grant, role: '', provenance: undefined };
   const changes = validation === undefined ? beginLogin(host, accepted) : continueLogin(host, accepted, validation);
   const { origin, entity, identity } = changes;
   const { entityId } = entity;
   const { now, random, factVersion } = call;
   const tokens = host.state(clusterMounts.token);
+  // Check the presented links separately, because a new link to the same principal would hide one from before a release.
+  const own = { mount: origin.mount, alias: grant.alias, entityId };
+  if (
+    isBlocked(tokens, () => [
+      ...(accepted.grant.provenance ?? []),
+      ...appendIdentityLinks([], own, now + host.time.offsetMs),
+    ])
+  )
+    throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
   const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
   rejectIdempotentBatchLogin(request, token);
-  const mfa = checkLoginMfa(host, { ...accepted, ...changes });
+  const mfa = checkLoginMfa(host, { ...accepted, ...changes, grant });
   const { facts } = mfa;
   if (mfa.kind === 'denied')
     return {

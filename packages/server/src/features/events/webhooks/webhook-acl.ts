@@ -8,6 +8,9 @@ import type { UseObserver } from '../../../request/uses/use-recorder.ts';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { getEventDataPath } from '../published-event.ts';
 import { issuedTokenCodec } from '@lockstep/auth/token/facts.generated';
+import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { clusterMounts } from '@lockstep/storage/mounts';
 
 /**
  * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
@@ -33,8 +36,10 @@ function getSubscribePath({ types }: Webhook): string {
 }
 
 function resolveOwnerAcl(host: TokenVerifier, webhook: Webhook): Acl | undefined {
+  const owner = { ...webhook, namespace: '', id: '', accessor: '' };
+  if (isBlocked(host.state(clusterMounts.token), () => getTokenLinks(owner))) return undefined;
   try {
-    return resolvePermissions(host, { ...webhook, namespace: '' }, rootScope)?.acl;
+    return resolvePermissions(host, owner, rootScope)?.acl;
   } catch (error) {
     // Deny access if the policies of the client that configured the webhook exceed the ACL size limit.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;

@@ -15,6 +15,8 @@ import type { FactRecord, Transaction } from '../../../apply/transaction.ts';
 import type { StateReader } from '../../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../../request/resolve-mount.ts';
 import { findScope } from '../../../request/scope.ts';
+import { isMissing } from '../../containment/carryover.ts';
+import { findContainmentScope } from '../../containment/store.ts';
 
 type Host = Pick<StateReader, 'state'>;
 
@@ -66,6 +68,8 @@ function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uin
   const untracked = ignoreConflicts(state, 'the holder of a token or lease must not stop the failback by renewing it');
   if (mount === clusterMounts.token) {
     const fact = tokenFacts.decode(bytes);
+    if (fact.type === 'containmentStarted')
+      return isMissing(host, fact) && findContainmentScope(host, fact) !== undefined ? bytes : undefined;
     return fact.type === 'tokenRevoked' && readTokenRecord(untracked, fact.id) !== undefined ? bytes : undefined;
   }
   if (isLeaseMount(mount)) {

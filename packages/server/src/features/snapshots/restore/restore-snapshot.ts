@@ -26,10 +26,12 @@ import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from 
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
+import { type CarryoverHost, saveContainments, writeContainmentsBack } from '../../containment/carryover.ts';
 
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
   readonly state: StateDb;
+  readonly host: CarryoverHost;
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
@@ -311,12 +313,24 @@ export class SnapshotRestorer {
     readonly needsShares: boolean;
     readonly request: RestoreRequest;
   }): Promise<LogIndex> {
-    const { consensus, pendingWrites } = this.#deps;
+    const { host } = this.#deps;
     const { id, saved, seal, needsShares } = options;
     const time = await this.#chooseTime(saved, options.request);
+    const { containments, carried } = await saveContainments(host);
     this.#requireReady();
-    const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved) };
+    const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved), containments: carried };
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
+    const index = await this.#propose(data, needsShares);
+    if (needsShares || carried === undefined) return index;
+    // If this fails, the leader's scanner writes the containments back without their names.
+    await writeContainmentsBack(host, containments).catch((error: unknown) => {
+      if (!(error instanceof LockstepError)) throw error;
+    });
+    return index;
+  }
+
+  async #propose(data: Uint8Array, needsShares: boolean): Promise<LogIndex> {
+    const { consensus, pendingWrites } = this.#deps;
     const unknown = new LockstepError(
       'outcome-unknown',
       'the restore was proposed but not confirmed, and may still take effect: check the cluster before trying again',

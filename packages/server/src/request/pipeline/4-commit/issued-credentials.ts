@@ -20,7 +20,6 @@ import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../api-request.ts';
@@ -32,7 +31,7 @@ import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
-import { listPresentedLinks } from '../../login/presented-links.ts';
+import { listPresentedLinks } from './presented-links.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts extends LoginFacts {
@@ -111,9 +110,8 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   };
 }
 
-/** Adds the role and the inherited links to a grant, or removes both if the cluster cannot store them yet. */
+/** Adds the role and the inherited links to a grant. */
 function completeGrant(host: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
-  if (admitted.call.factVersion < provenanceFactVersion) return { ...grant, role: '', provenance: undefined };
   const { role, user = '' } = getSubject();
   return { ...grant, role: grant.role ?? role ?? user, provenance: listPresentedLinks(host, admitted, grant) };
 }

@@ -6,11 +6,11 @@ import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { readCertificateOrigin } from '@lockstep/x509/provenance-extension';
-import type { AdmittedRequest } from '../admitted-request.ts';
-import type { StateReader } from '../host-interfaces.ts';
-import { NetworkOrigin } from '../pipeline/3-admit/request-caller.ts';
-import { listCredentialMounts } from '../resolve-mount.ts';
-import type { Scope } from '../scope.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { StateReader } from '../../host-interfaces.ts';
+import { NetworkOrigin } from '../3-admit/request-caller.ts';
+import { listCredentialMounts } from '../../resolve-mount.ts';
+import type { Scope } from '../../scope.ts';
 
 /**
  * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields or in its

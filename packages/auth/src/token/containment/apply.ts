@@ -1,0 +1,123 @@
+import { encodeCounter } from '@lockstep/contract/counter';
+import type { FactApplyContext } from '@lockstep/contract/engine';
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import {
+  type Block,
+  blocksCodec,
+  type Containment,
+  type ContainmentItem,
+  containmentCodec,
+  containmentItemCodec,
+  containmentScanCodec,
+  type TokenFact,
+} from '../facts.generated.ts';
+import { blocksPrefix, hasBlocksKey, readBlocks, toBlock } from './blocks.ts';
+import {
+  type ContainmentCounter,
+  containmentPrefix,
+  counterKey,
+  endingIndexPrefix,
+  itemsPrefix,
+  readContainment,
+  readContainmentCounter,
+  readContainmentState,
+  readScan,
+  scanPrefix,
+} from './records.ts';
+
+export type ContainmentFact = Extract<TokenFact, { readonly type: `containment${string}` }>;
+
+/** Applies a fact, and updates the counters and the index of unfinished containments. */
+export function applyContainmentFact(state: WritableState, fact: ContainmentFact, at: FactApplyContext): undefined {
+  const before = readContainment(state, fact.key);
+  if (before !== undefined) count(state, before, -1);
+  if (fact.type === 'containmentStarted') start(state, before, fact, at);
+  else if (before !== undefined) update(state, before, fact);
+  const after = readContainment(state, fact.key);
+  if (after !== undefined) count(state, after, 1);
+}
+
+/** Never narrows a containment, so a restore or a failback can repeat the fact. */
+function start(state: WritableState, before: Containment | undefined, fact: Containment, at: FactApplyContext): void {
+  const isNewer = fact.blockedMs > (before?.blockedMs ?? 0);
+  if (!isNewer && before?.release !== undefined) return;
+  const known = before ?? fact;
+  if (state.get(hasBlocksKey) === undefined) state.put(hasBlocksKey, emptyValue);
+  store(state, {
+    ...(fact.name === '' ? known : fact),
+    principals: [...new Set([...known.principals, ...fact.principals])],
+    blockedMs: Math.max(known.blockedMs, fact.blockedMs),
+    sparedUntilMs: Math.min(known.sparedUntilMs, fact.sparedUntilMs),
+    release: undefined,
+  });
+  const scan = readScan(state, fact.key);
+  const startedMs = isNewer ? at.timeMs : scan.startedMs;
+  state.put(
+    scanPrefix + fact.key,
+    containmentScanCodec.encode({ ...scan, startedMs, scannedMs: 0, isFinished: false }),
+  );
+}
+
+function update(
+  state: WritableState,
+  containment: Containment,
+  fact: Exclude<ContainmentFact, { readonly type: 'containmentStarted' }>,
+): void {
+  switch (fact.type) {
+    case 'containmentReleased':
+      return store(state, { ...containment, release: fact });
+    case 'containmentScanned':
+      return state.put(scanPrefix + fact.key, containmentScanCodec.encode(fact));
+    case 'containmentItemsStored':
+      for (const item of fact.items) setItem(state, containment, item.id, item);
+      return;
+    case 'containmentPurged':
+      for (const id of fact.itemIds) setItem(state, containment, id, undefined);
+      if (fact.itemIds.length > 0) return;
+      setBlocks(state, containment, []);
+      state.delete(scanPrefix + fact.key);
+      return state.delete(containmentPrefix + fact.key);
+    default:
+      return fact satisfies never;
+  }
+}
+
+function store(state: WritableState, containment: Containment): void {
+  state.put(containmentPrefix + containment.key, containmentCodec.encode(containment));
+  setBlocks(state, containment, [toBlock(containment)]);
+}
+
+function setBlocks(state: WritableState, { key, principals }: Containment, own: readonly Block[]): void {
+  for (const principal of principals) {
+    const blocks = [...readBlocks(state, principal).filter((block) => block.key !== key), ...own];
+    if (blocks.length === 0) state.delete(blocksPrefix + principal);
+    else state.put(blocksPrefix + principal, blocksCodec.encode({ blocks }));
+  }
+}
+
+function setItem(
+  state: WritableState,
+  { key, tenant }: Containment,
+  id: string,
+  item: ContainmentItem | undefined,
+): void {
+  const storageKey = itemsPrefix(key) + id;
+  const change = Number(item !== undefined) - Number(state.get(storageKey) !== undefined);
+  for (const owner of [tenant, '*']) add(state, `items/${owner}`, change);
+  if (item === undefined) state.delete(storageKey);
+  else state.put(storageKey, containmentItemCodec.encode(item));
+}
+
+function count(state: WritableState, containment: Containment, sign: 1 | -1): void {
+  const current = readContainmentState(state, containment);
+  add(state, current, sign);
+  for (const owner of [containment.tenant, '*']) add(state, `blocks/${owner}`, sign * containment.principals.length);
+  if (current === 'ending' && sign === 1) state.put(endingIndexPrefix + containment.key, emptyValue);
+  else state.delete(endingIndexPrefix + containment.key);
+}
+
+function add(state: WritableState, counter: ContainmentCounter, change: number): void {
+  const value = readContainmentCounter(state, counter) + change;
+  if (value === 0) state.delete(counterKey(counter));
+  else state.put(counterKey(counter), encodeCounter(value));
+}

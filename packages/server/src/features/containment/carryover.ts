@@ -1,0 +1,65 @@
+// Keeps containments across a restore. The restore's log entry has their blocks, which `withCarriedBlocks` enforces at
+// once. The leader then writes them to the state, which restarts their scans.
+import { decodeCarriedContainments } from '@lockstep/auth/token/containment/blocks';
+import { readContainment } from '@lockstep/auth/token/containment/records';
+import { type Containment, carriedContainmentsCodec, containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
+import { filterYielding } from '@lockstep/contract/work-budget';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import { getTenantId } from '../../request/scope.ts';
+import { recordsPerBatchMax } from './limits.ts';
+import { findContainmentScope, getStore, scanContainments, toFactRecord } from './store.ts';
+
+export type CarryoverHost = LogWriter & Pick<Host, 'carriedContainments'>;
+
+/** Returns all containments, and their blocks as `Restore.containments`. That is not encrypted, so it has no names. */
+export async function saveContainments(
+  host: CarryoverHost,
+): Promise<{ readonly containments: readonly Containment[]; readonly carried: Uint8Array | undefined }> {
+  const containments = [...(await listUnwrittenContainments(host))];
+  for await (const containment of scanContainments(host)) containments.push(containment);
+  const blocks = containments.map(({ key, principals, blockedMs, sparedUntilMs, kind }) => ({
+    ...containmentCodec.initial,
+    key,
+    principals,
+    blockedMs,
+    sparedUntilMs,
+    kind,
+  }));
+  return {
+    containments,
+    carried: blocks.length === 0 ? undefined : carriedContainmentsCodec.encode({ containments: blocks }),
+  };
+}
+
+/** Returns the containments of the last restore that the state lacks. */
+export async function listUnwrittenContainments(host: CarryoverHost): Promise<readonly Containment[]> {
+  const carried = host.carriedContainments;
+  return carried === undefined
+    ? []
+    : await filterYielding(decodeCarriedContainments(carried), (one) => isMissing(host, one));
+}
+
+/**
+ * Records the containments that the state lacks. It omits their releases, because the restore has brought back the
+ * passwords and secret IDs that were replaced before them. Does nothing until the state's upgrade is finished.
+ */
+export async function writeContainmentsBack(host: LogWriter, containments: readonly Containment[]): Promise<void> {
+  if (host.factVersion < provenanceFactVersion) return;
+  const missing = await filterYielding(containments, (one) => isMissing(host, one));
+  for (let at = 0; at < missing.length; at += recordsPerBatchMax) {
+    const facts = missing.slice(at, at + recordsPerBatchMax).flatMap((one) => {
+      const scope = findContainmentScope(host, one);
+      return scope ? [toFactRecord(host, { ...one, type: 'containmentStarted', tenant: getTenantId(scope) })] : [];
+    });
+    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+  }
+}
+
+/** Reports whether the state lacks a containment, its latest blocks or its name. */
+export function isMissing(host: Pick<StateReader, 'state'>, { key, blockedMs, name }: Containment): boolean {
+  const stored = readContainment(getStore(host), key);
+  return stored === undefined || stored.blockedMs < blockedMs || (stored.name === '' && name !== '');
+}

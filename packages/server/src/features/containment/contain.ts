@@ -1,0 +1,198 @@
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { readBlocks, refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
+import { parseContainmentKey, readContainment } from '@lockstep/auth/token/containment/records';
+import { type Containment, containmentCodec, type TokenFact } from '@lockstep/auth/token/facts.generated';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
+import { LockstepError } from '@lockstep/contract/errors';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import { findLastOfFullSeries } from '@lockstep/contract/provenance';
+import type { Secret } from '@lockstep/contract/secret';
+import { withoutWorkBudget } from '@lockstep/contract/work-budget';
+import type { Host } from '../../request/host.ts';
+import { getCallScope, getTenantId, type Scope } from '../../request/scope.ts';
+import { identifyCaller } from '../../request/uses/identify-caller.ts';
+import { getScanState, scanCredentials } from '../access/credentials.ts';
+import { listEntityPrincipals } from '../access/holder.ts';
+import { type ResolvedPrincipal, resolvePrincipal } from '../access/resolve-principal.ts';
+import type { FlushMembers } from '../access/uses/evidence.ts';
+import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
+import { findById, findByStoredName } from './find-containment.ts';
+import { findItems } from './item-finder.ts';
+import { listLoginItems } from './items.ts';
+import { containmentLimits } from './limits.ts';
+import { formatContainment, formatOpenItems, listNotes } from './status.ts';
+import { countRoom, getStore } from './store.ts';
+
+export interface ContainOptions {
+  readonly principal: Secret;
+  readonly sinceSeconds: number | undefined;
+  readonly reason: string;
+  readonly force: boolean;
+}
+
+/** Blocks a principal. The decision depends on nothing that the principal can change. */
+export async function contain(host: Host, call: Call, options: ContainOptions): Promise<Decision<TokenFact>> {
+  const { containment, earlier, warnings } = await planContainment(host, call, options);
+  const { key, principals, tenant } = containment;
+  if (!options.force && blocksCaller(call, containment))
+    throw new LockstepError(
+      'failed-precondition',
+      "this containment would block the request's own token; use another token, or set force",
+    );
+  if (principals.length - (earlier?.principals.length ?? 0) > countRoom(host, 'blocks', tenant))
+    throw new LockstepError(
+      'failed-precondition',
+      `a cluster has at most ${containmentLimits.blocks.cluster} blocks, and a tenant ${containmentLimits.blocks.tenant}; disable the entity and revoke its tokens instead`,
+    );
+  const summary = { ...formatContainment(host, call, containment), state: 'ending' };
+  // List the logins now, because an operator may delete the entity before the scan.
+  const items = earlier === undefined ? listLoginItems(host, getCallScope(call), containment) : [];
+  return {
+    facts: [
+      { ...containment, type: 'containmentStarted', paths: summary.paths },
+      { type: 'containmentItemsStored', key, items },
+    ],
+    events: [buildEvent('contain', containment)],
+    reply: { data: { containment: summary }, ...(warnings.length === 0 ? {} : { warnings }) },
+  };
+}
+
+/** Returns what {@link contain} would end and list. */
+export async function previewContainment(
+  host: Host,
+  call: Call,
+  options: ContainOptions,
+  flushMembers: FlushMembers,
+): Promise<ContainmentPreview> {
+  const { containment, warnings } = await planContainment(host, call, options);
+  const tally = new CredentialTally(containment, getCallScope(call));
+  const unlinked = new Map<Scope, number>();
+  for await (const credential of scanCredentials(host, call, tally.scope)) {
+    if (isUnlinked(credential)) unlinked.set(tally.scope, 1 + (unlinked.get(tally.scope) ?? 0));
+    tally.add(host, credential);
+  }
+  const search = { host, call, tally, unlinked, flush: await flushMembers(), untilMs: call.now };
+  // The search yields, and has limits of its own.
+  const { items, problems } = await withoutWorkBudget(() => findItems(search));
+  const { kind, name, entity_id, entity_name } = formatContainment(host, call, containment);
+  const ending = toCredentialList(tally.ending);
+  return {
+    principal: { kind, name, entity_id, entity_name },
+    ending,
+    spared: toCredentialList(tally.spared),
+    ...(await formatOpenItems(host, call, items, { offset: 0, limit: 100 })),
+    handed_over_count: tally.handedOverCount,
+    blocks_caller: blocksCaller(call, containment),
+    evidence: { is_complete: problems.length === 0, problems, is_dismissed: false },
+    notes: [...warnings, ...listNotes(host, containment, { ending, revoked: ending.counts })],
+  };
+}
+
+interface Plan {
+  readonly containment: Containment;
+  /** The unreleased containment of the same principal, which this one repeats. */
+  readonly earlier: Containment | undefined;
+  readonly warnings: readonly string[];
+}
+
+async function planContainment(
+  host: Host,
+  call: Call,
+  { principal, sinceSeconds, reason }: ContainOptions,
+): Promise<Plan> {
+  const { containment: subject, warnings } = await findSubject(host, call, principal);
+  const [first = ''] = subject.principals;
+  const blockedMs = getLogTimeMs(call);
+  const sparedUntilMs = sinceSeconds === undefined ? 0 : Math.max(0, blockedMs - 1000 * sinceSeconds);
+  // Tracked, so that concurrent requests create one containment.
+  const earlier = readBlocks(call.state, first)
+    .flatMap(({ key, releasedMs }) => (releasedMs === 0 ? (readContainment(getStore(host), key) ?? []) : []))
+    .find(({ principals }) => principals[0] === first);
+  if (earlier === undefined) {
+    const key = `${call.namespace.id}/${generateAlphanumeric(call.random, 10)}`;
+    const origin = { tenant: getTenantId(call.namespace), containedBy: describeOperator(call), containedMs: call.now };
+    return {
+      containment: { ...subject, ...origin, key, blockedMs, sparedUntilMs, reason, release: undefined },
+      earlier,
+      warnings,
+    };
+  }
+  const principals = [...new Set([...earlier.principals, ...subject.principals])];
+  const isWider = principals.length > earlier.principals.length || sparedUntilMs < earlier.sparedUntilMs;
+  const containment = {
+    ...earlier,
+    principals,
+    name: earlier.name || subject.name,
+    reason: reason || earlier.reason,
+    blockedMs: isWider ? Math.max(blockedMs, earlier.blockedMs + 1) : earlier.blockedMs,
+    sparedUntilMs: Math.min(sparedUntilMs, earlier.sparedUntilMs),
+  };
+  const ignored =
+    sparedUntilMs > earlier.sparedUntilMs ? ['The principal is already contained, so since spares nothing more.'] : [];
+  return { containment, earlier, warnings: [...warnings, ...ignored] };
+}
+
+async function findSubject(host: Host, call: Call, input: Secret): Promise<Omit<Plan, 'earlier'>> {
+  const repeat = (known: Containment): Omit<Plan, 'earlier'> => {
+    const scope = getCallScope(call);
+    const entity = readEntity(getScanState(host, scope.mounts.identity), known.kind === 'entity' ? known.entityId : '');
+    const principals = entity === undefined ? known.principals : listEntityPrincipals(host, scope, entity);
+    return { containment: { ...known, principals }, warnings: [] };
+  };
+  const byId = findById(host, call, input);
+  if (byId !== undefined) return repeat(byId);
+  try {
+    return describePrincipal(await resolvePrincipal(host, call, input), input);
+  } catch (error) {
+    const known =
+      error instanceof LockstepError && error.code === 'not-found'
+        ? await findByStoredName(host, call, input)
+        : undefined;
+    if (known === undefined) throw error;
+    return repeat(known);
+  }
+}
+
+function describePrincipal(found: ResolvedPrincipal, input: Secret): Omit<Plan, 'earlier'> {
+  const { kind, name, principals, entity, token, links, foundBy } = found;
+  const own = links.at(-1);
+  const isShared = own !== undefined && findLastOfFullSeries(links, own) !== undefined;
+  // An entity's time is not later than its log time. A handover, or a successor that shares the link, moves a link's time.
+  const entityMs = kind !== 'spiffe-id' && entity?.mergedIds.length === 0 ? entity.createdMs : 0;
+  const containment = {
+    ...containmentCodec.initial,
+    kind,
+    name,
+    principals,
+    // An AppRole's login name is its role ID, which can be a credential.
+    foundAs: foundBy === 'token' || foundBy === 'login' ? '' : input.revealText(),
+    entityId: entity?.id ?? '',
+    entityName: entity?.name ?? '',
+    createdMs: own === undefined || own.series === '' || own.isHandedOver || isShared ? entityMs : own.timeMs,
+    callerId: token === undefined ? '' : identifyCaller(token).id,
+    policies: token?.policies ?? [],
+  };
+  const warning =
+    'This credential is one of a series that replace each other, and its predecessors may be contained with it.';
+  return { containment, warnings: isShared ? [warning] : [] };
+}
+
+function blocksCaller({ caller }: Call, containment: Containment): boolean {
+  return (caller?.provenance ?? []).some(
+    (link) => containment.principals.includes(link.principal) && refusesLink(toBlock(containment), link),
+  );
+}
+
+/** Names the caller. A tenant does not learn the names of an ancestor's users. */
+export function describeOperator({ caller }: Call): string {
+  return caller?.isFromOtherNamespace === true ? '(ancestor namespace)' : (caller?.displayName ?? '');
+}
+
+/** The event omits the name, which may be an accessor. */
+export function buildEvent(action: 'contain' | 'release', { key, kind, entityId }: Containment): EngineEvent {
+  const metadata = { id: parseContainmentKey(key).id, kind, entity_id: entityId };
+  return { type: `containment/${action}`, path: `containment/${action}`, dataPath: 'containment', metadata };
+}

@@ -1,0 +1,66 @@
+import { refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
+import type { Containment } from '@lockstep/auth/token/facts.generated';
+import type { CredentialList } from '@lockstep/contract/containment-reports';
+import type { UseCaller } from '../../apply/uses/facts.generated.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { isWithin, type Scope } from '../../request/scope.ts';
+import { identifyCaller } from '../../request/uses/identify-caller.ts';
+import { type Credential, findLoginPrincipal } from '../access/credentials.ts';
+import { countNames, createHoldings, formatHolding, type Holdings } from '../access/holdings.ts';
+import { callersPerScanMax, credentialsListedMax } from './limits.ts';
+
+/** Collects the credentials of one containment during a scan or a dry run. */
+export class CredentialTally {
+  readonly containment: Containment;
+  readonly scope: Scope;
+  readonly ending: Holdings = createHoldings();
+  readonly spared: Holdings = createHoldings();
+  /** The callers of the ending tokens, by ID. */
+  readonly callers: Map<string, UseCaller> = new Map();
+  /** The number of ending credentials that others may be using. */
+  handedOverCount = 0;
+  #ownCount = 0;
+  readonly #principals: ReadonlySet<string>;
+
+  constructor(containment: Containment, scope: Scope) {
+    this.containment = containment;
+    this.scope = scope;
+    this.#principals = new Set(containment.principals);
+  }
+
+  /** Counts a credential if it derives from the contained principal. Returns true if it must be revoked. */
+  add(host: StateReader, credential: Credential): boolean {
+    const links = credential.links.filter(({ principal }) => this.#principals.has(principal));
+    // The principal's own secret IDs would log in again after a release. Later ones are their replacements.
+    const isOwn =
+      this.#principals.has(findLoginPrincipal(credential) ?? '') &&
+      (credential.links.at(-1)?.timeMs ?? 0) <= this.containment.blockedMs;
+    if (links.length === 0 && !isOwn) return false;
+    const isEnding = isOwn || links.some((link) => refusesLink(toBlock(this.containment), link));
+    const isHandedOver = !isOwn && links.every((link) => link.isHandedOver);
+    const list = isEnding ? this.ending : this.spared;
+    const count = ++list.counts[countNames[credential.kind]];
+    // Several secret IDs of one role usually belong to several hosts.
+    if (isEnding && (isHandedOver || (isOwn && ++this.#ownCount > 1))) this.handedOverCount++;
+    // An SVID can log in to another tenant's namespace, whose names must stay hidden.
+    if (!isWithin(credential.scope, this.scope.id)) return isEnding;
+    if (count <= credentialsListedMax) list.items.push(formatHolding(host, this.scope, credential, isHandedOver));
+    if (isEnding && credential.kind === 'token' && this.callers.size < callersPerScanMax) {
+      const caller = identifyCaller(credential.token);
+      this.callers.set(caller.id, caller);
+    }
+    return isEnding;
+  }
+}
+
+export function toCredentialList({ counts, items }: Holdings): CredentialList {
+  return { total: Object.values(counts).reduce((sum, count) => sum + count), counts, items };
+}
+
+/** Reports whether nothing says who obtained a credential, as for one from before fact version 7. */
+export function isUnlinked(credential: Credential): boolean {
+  if (credential.kind !== 'token')
+    return credential.links.every(({ timeMs }) => timeMs === 0) && credential.links.length <= 1;
+  const { links, parentId, path } = credential.token;
+  return links.length === 0 && parentId === '' && path.startsWith('auth/token/create');
+}

@@ -1,0 +1,134 @@
+// Says what a request leaves behind after its token is revoked. A write that no rule matches is listed for review.
+import { hash } from 'node:crypto';
+import { appRoles } from '@lockstep/auth/approle/find-role';
+import { oidcRolePrefix } from '@lockstep/auth/identity/keys';
+import { findRole as findOidcRole } from '@lockstep/auth/identity/oidc/role-routes';
+import { users } from '@lockstep/auth/userpass/users';
+import type { RemainingItem } from '@lockstep/contract/containment-reports';
+import type { ReadableState } from '@lockstep/contract/state';
+import { staticRoleStoragePrefix } from '@lockstep/engine-database/keys';
+import { findStaticRole } from '@lockstep/engine-database/roles/find-role';
+import { findSecretSummary } from '@lockstep/engine-kv/inventory';
+import { metadataPrefix } from '@lockstep/engine-kv/keys';
+import { celRolePrefix, rolePrefix as pkiRolePrefix } from '@lockstep/engine-pki/keys';
+import { requireRole as requirePkiRole } from '@lockstep/engine-pki/roles/role-profile';
+import { rolePrefix as spiffeRolePrefix } from '@lockstep/engine-spiffe/keys';
+import { findRole as findSpiffeRole } from '@lockstep/engine-spiffe/roles';
+import { rolePrefix as sshRolePrefix } from '@lockstep/engine-ssh/keys';
+import { readRole as readSshRole } from '@lockstep/engine-ssh/records';
+import { keySettingsPrefix } from '@lockstep/engine-transit/keys';
+import { readKeySettings, readKeyVersion } from '@lockstep/engine-transit/records';
+
+/** The requests of one engine that return a secret, or a credential that Lockstep cannot revoke. */
+export interface Exposure {
+  readonly kind: RemainingItem['kind'];
+  readonly capability: 'read' | 'update';
+  /** Matches a path within the mount, and captures the name of the secret or role. */
+  readonly pattern: RegExp;
+  /** The storage prefix of these names. */
+  readonly prefix: string;
+  /** Paths that `pattern` matches, with `%` for the name. They are checked against policies if uses are missing. */
+  readonly paths: readonly string[];
+  /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if they are stored. */
+  readonly findTtlSeconds?: (state: ReadableState, name: string) => number | undefined;
+}
+
+const unknownTtl = Number.POSITIVE_INFINITY;
+const pkiVerbs = ['issue', 'sign', 'issue-many', 'sign-many', 'sign-verbatim'];
+const exportTypes = ['encryption-key', 'signing-key', 'hmac-key'];
+
+/** The exposures of each kind of secrets engine. */
+// biome-ignore format: a table
+export const exposuresByEngine: { readonly [kind: string]: readonly Exposure[] } = {
+  kv: [{ kind: 'secret', capability: 'read', pattern: /^data\/(.+)$/s, prefix: metadataPrefix, paths: ['data/%'] }],
+  'kv-v1': [{ kind: 'secret', capability: 'read', pattern: /^(.+)$/s, prefix: metadataPrefix, paths: ['%'] }],
+  database: [{ kind: 'static-account', capability: 'read', pattern: /^static-creds\/(.+)$/, prefix: staticRoleStoragePrefix, paths: ['static-creds/%'] }],
+  transit: [{ kind: 'key', capability: 'read', pattern: /^(?:backup|export\/(?!public-key|certificate-chain)[^/]+|byok-export\/[^/]+)\/([^/]+)/, prefix: keySettingsPrefix, paths: [...exportTypes.map((type) => `export/${type}/%`), 'backup/%'] }],
+  spiffe: [
+    { kind: 'x509-svid', capability: 'update', pattern: /^role\/(.+)\/mintx509$/, prefix: spiffeRolePrefix, paths: ['role/%/mintx509'], findTtlSeconds: (state, name) => findSpiffeRole(state, name)?.ttlSeconds ?? 0 },
+    { kind: 'jwt-svid', capability: 'update', pattern: /^role\/(.+)\/mintjwt$/, prefix: spiffeRolePrefix, paths: ['role/%/mintjwt'], findTtlSeconds: findJwtSvidTtlSeconds },
+  ],
+  pki: [
+    { kind: 'certificate', capability: 'update', pattern: new RegExp(`^(?:issuer/[^/]+/)?(?:${pkiVerbs.join('|')})/(.+)$`), prefix: pkiRolePrefix, paths: pkiVerbs.flatMap((verb) => [`${verb}/%`, `issuer/default/${verb}/%`]), findTtlSeconds: findCertificateTtlSeconds },
+    // The program decides at each request whether the certificate is stored.
+    { kind: 'certificate', capability: 'update', pattern: /^cel\/(?:issue|sign)\/(.+)$/, prefix: celRolePrefix, paths: ['cel/issue/%', 'cel/sign/%'], findTtlSeconds: () => unknownTtl },
+  ],
+  ssh: [{ kind: 'ssh-certificate', capability: 'update', pattern: /^(?:sign|issue)\/(.+)$/, prefix: sshRolePrefix, paths: ['sign/%', 'issue/%'], findTtlSeconds: (state, name) => readSshRole(state, name)?.maxTtlSeconds ?? unknownTtl }],
+  identity: [{ kind: 'identity-token', capability: 'read', pattern: /^oidc\/token\/(.+)$/, prefix: oidcRolePrefix, paths: ['oidc/token/%'], findTtlSeconds: (state, name) => findOidcRole({ state }, name)?.ttlSeconds ?? unknownTtl }],
+};
+
+/** The writes that need no review, as `ENGINE:PATH`. They change nothing, or the scan revokes their result. */
+const harmlessWrites: readonly RegExp[] = [
+  /^:(?:cubbyhole\/|auth\/token\/(?:create|lookup|renew|revoke-self))/,
+  /^:sys\/(?:wrapping\/|tools\/|capabilities|console\/session$|(?:leases\/)?(?:renew|lookup)|access\/|containment\/status$)/,
+  /^identity:(?:lookup\/|oidc\/introspect$)/,
+  /^approle:role\/[^/]+\/(?:(?:custom-)?secret-id|[^/]+\/lookup)$/,
+  /^pki:(?:(?:issuer\/[^/]+\/)?sign-verbatim|trust-bundle\/report|(?:.*\/)?acme\/new-eab)$/,
+  /^spiffe:trust_bundle\/report$/,
+  /^ssh:(?:creds\/|lookup$)/,
+  /^transit:(?:encrypt|rewrap|verify|hash|random)(?:\/|$)/,
+];
+
+/**
+ * Reports whether an operator should review a request that is no {@link Exposure}.
+ *
+ * @param engine - The engine's kind, or empty if `path` is relative to the namespace.
+ */
+export function needsReview(engine: string, path: string, capability: string): boolean {
+  if (capability === 'read') return engine === '' && path === 'sys/storage/raft/snapshot';
+  if (['list', 'scan', 'subscribe', 'login'].includes(capability)) return false;
+  return !harmlessWrites.some((pattern) => pattern.test(`${engine}:${path}`));
+}
+
+/** Returns a value that changes when a secret is replaced. It is empty if Lockstep cannot tell. */
+export function findRevision(engine: string, state: ReadableState, name: string): string {
+  switch (engine) {
+    case 'kv':
+    case 'kv-v1': {
+      // A deletion does not replace a secret, because its value may still be valid elsewhere.
+      const { version = 0, writtenMs } = findSecretSummary(state, name, 0) ?? {};
+      return version === 0 ? '' : `${version} ${writtenMs}`;
+    }
+    case 'database': {
+      // A read can return the pending password.
+      const role = findStaticRole(state, name);
+      return String((role?.next ?? role?.current)?.rotation ?? '');
+    }
+    case 'transit': {
+      const version = readKeyVersion(state, name, readKeySettings(state, name)?.latestVersion ?? 0);
+      return version === undefined ? '' : hash('sha256', Buffer.concat([version.secret, version.hmacKey]), 'base64');
+    }
+    case 'userpass':
+      return hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64');
+    case 'approle': {
+      const role = appRoles.find(state, name);
+      return hash('sha256', role?.needsSecretId === false ? role.roleId : '', 'base64');
+    }
+    default:
+      return '';
+  }
+}
+
+/** Reports whether a secret has been replaced since it had `revision`. */
+export function isReplaced(
+  engine: string,
+  state: ReadableState,
+  { name, revision }: { readonly name: string; readonly revision: string },
+): boolean {
+  if (engine !== 'database') return !['', revision].includes(findRevision(engine, state, name));
+  const role = findStaticRole(state, name);
+  // Rotations alternate between a role's two accounts.
+  return (role?.current?.rotation ?? 0) >= Number(revision) + (role?.secondUsername === '' ? 1 : 2);
+}
+
+function findJwtSvidTtlSeconds(state: ReadableState, name: string): number {
+  const { jwtTtlSeconds = 0, ttlSeconds = 0 } = findSpiffeRole(state, name) ?? {};
+  return jwtTtlSeconds || ttlSeconds;
+}
+
+function findCertificateTtlSeconds(state: ReadableState, name: string): number | undefined {
+  if (state.get(pkiRolePrefix + name) === undefined) return unknownTtl;
+  const { role } = requirePkiRole(state, name).profile;
+  if (!role.no_store) return undefined;
+  return role.not_after === '' && ['ttl-limited', 'forbid'].includes(role.not_after_bound) ? role.max_ttl : unknownTtl;
+}

@@ -1,0 +1,62 @@
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readContainment } from '@lockstep/auth/token/containment/records';
+import type { Containment } from '@lockstep/auth/token/facts.generated';
+import { deriveAccessor } from '@lockstep/auth/token/generate-token';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import type { Host } from '../../request/host.ts';
+import { findPrincipals } from '../access/resolve-principal.ts';
+import { listUnwrittenContainments } from './carryover.ts';
+import { formatContainment } from './status.ts';
+import { getStore, scanContainments } from './store.ts';
+
+/**
+ * Returns the containment with an ID, or the latest one of a principal.
+ *
+ * @throws {LockstepError} `not-found`, or `invalid-input` if the name matches several principals.
+ */
+export async function requireContainment(host: Host, call: Call, input: Secret): Promise<Containment> {
+  const found =
+    (await findByStoredName(host, call, input)) ??
+    selectLatest(
+      host,
+      call,
+      (await findPrincipals(host, call, input)).flatMap(({ principals: [first = ''] }) =>
+        readBlocks(getStore(host), first).flatMap(({ key }) => readContainment(getStore(host), key) ?? []),
+      ),
+    );
+  if (found === undefined)
+    throw new LockstepError('not-found', 'no containment of this namespace has that ID or principal');
+  if ((await listUnwrittenContainments(host)).some(({ key }) => key === found.key))
+    throw new LockstepError('unavailable', 'the containment is being restored; try again');
+  return found;
+}
+
+export function findById(host: Host, call: Call, input: Secret): Containment | undefined {
+  const id = input.revealText();
+  return /^\w{1,64}$/.test(id) ? readContainment(getStore(host), `${call.namespace.id}/${id}`) : undefined;
+}
+
+/** Finds a containment without its principal, which the scan or an operator may have deleted. */
+export async function findByStoredName(host: Host, call: Call, input: Secret): Promise<Containment | undefined> {
+  const byId = findById(host, call, input);
+  if (byId !== undefined) return byId;
+  const text = input.revealText();
+  const tokenName = `accessor:${deriveAccessor(input)}`;
+  const matches: Containment[] = [];
+  for await (const containment of scanContainments(host, call.namespace.id)) {
+    const { kind, name, entityId, foundAs } = containment;
+    const names = [name, name.slice(name.indexOf(':') + 1), foundAs, kind === 'entity' ? entityId : ''];
+    if (name === tokenName || (text !== '' && names.includes(text))) matches.push(containment);
+  }
+  return selectLatest(host, call, matches);
+}
+
+function selectLatest(host: Host, call: Call, matches: readonly Containment[]): Containment | undefined {
+  const active = matches.filter(({ release }) => release === undefined);
+  if (new Set(active.map(({ principals }) => principals[0])).size <= 1)
+    return (active.length > 0 ? active : matches).toSorted((a, b) => b.blockedMs - a.blockedMs)[0];
+  const choices = active.map((one) => formatContainment(host, call, one)).map(({ id, name }) => `${id} (${name})`);
+  throw new LockstepError('invalid-input', `the name matches several containments; use one of ${choices.join(', ')}`);
+}

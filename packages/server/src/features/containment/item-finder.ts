@@ -1,0 +1,294 @@
+// Derives the lists of a containment from the record of uses.
+import { toLinkedEntities } from '@lockstep/auth/token/links';
+import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { encodeNamespaceId, NamespaceId } from '@lockstep/contract/ids';
+import { createLink } from '@lockstep/contract/provenance';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import type { UseCaller } from '../../apply/uses/facts.generated.ts';
+import { useResolutionMs, useRetentionMs } from '../../apply/uses/limits.ts';
+import { listIdentityPolicies, readIdentity, resolvePermissions } from '../../request/authenticate.ts';
+import type { EngineRunner, TokenVerifier } from '../../request/host-interfaces.ts';
+import { getRoutingState, isWithin, rootScope, type Scope } from '../../request/scope.ts';
+import { getScanState, scanScopes } from '../access/credentials.ts';
+import { findGrant } from '../access/grants.ts';
+import { type MemberFlush, readEvidence } from '../access/uses/evidence.ts';
+import { iterateCallers, iterateUsesOfCaller, type Use } from '../access/uses/read-uses.ts';
+import type { CredentialTally } from './credential-tally.ts';
+import { type Exposure, exposuresByEngine, needsReview } from './exposures.ts';
+import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
+import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
+
+export interface ItemSearch {
+  readonly host: EngineRunner & TokenVerifier;
+  readonly call: Pick<Call, 'now' | 'signal'>;
+  readonly tally: CredentialTally;
+  readonly flush: MemberFlush;
+  /** The cluster time from which the principal is blocked. */
+  readonly untilMs: number;
+  /** The number of credentials without links, by namespace. */
+  readonly unlinked: ReadonlyMap<Scope, number>;
+}
+
+export interface FoundItems {
+  readonly items: readonly ContainmentItem[];
+  /** The reasons why the items may be incomplete. */
+  readonly problems: readonly string[];
+}
+
+export const tooManyItemsProblem =
+  'The lists are too long, and omit items. Assume that all that the policies allowed was used.';
+
+/** Lists what a principal has read, changed and obtained. If uses may be missing, adds what its policies allow. */
+export function findItems(search: ItemSearch): Promise<FoundItems> {
+  return new ItemFinder(search).find();
+}
+
+type PolicyHolder = Pick<UseCaller, 'namespace' | 'entityId' | 'policies'>;
+
+interface Candidate {
+  readonly scope: Scope;
+  readonly mount: ItemMount;
+  readonly exposure: Exposure;
+  readonly name: string;
+  readonly path: string;
+}
+
+/** Matches the requests that return a credential with which a client can become another caller. */
+const derivingPathPattern = /(?:^auth\/token\/create|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
+
+class ItemFinder {
+  readonly #search: ItemSearch;
+  /** The cluster time before which the principal made no request. */
+  readonly #fromMs: number;
+  readonly #items = new Map<string, ContainmentItem>();
+  readonly #problems = new Set<string>();
+  readonly #expandedFolders = new Set<string>();
+  readonly #pacer = { yieldedAtMs: performance.now() };
+  #checks = 0;
+  #hasDerived = false;
+
+  constructor(search: ItemSearch) {
+    this.#search = search;
+    this.#fromMs = search.tally.containment.createdMs - search.host.time.offsetMs;
+  }
+
+  async find(): Promise<FoundItems> {
+    const { host, tally } = this.#search;
+    const { containment, scope } = tally;
+    for (const item of listLoginItems(host, scope, containment)) this.#add(item);
+    const linked = toLinkedEntities(containment.principals.map((principal) => createLink(principal, 0)));
+    const entityIds = new Set(
+      [containment.entityId, ...linked.map(({ entityId }) => entityId)].filter((id) => id !== ''),
+    );
+    const callers = await this.#addCallers(entityIds);
+    // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
+    if (
+      containment.kind === 'spiffe-id' ||
+      listLogins(host, scope, containment).some(({ mount }) => mount.engine === 'spiffe')
+    )
+      for (const mount of listItemMounts(host, scope))
+        if (mount.engine === 'spiffe') await this.#addMatching(scope, mount, () => true);
+    if (entityIds.size === 0 && containment.kind !== 'spiffe-id' && (containment.callerId === '' || this.#hasDerived))
+      this.#problems.add(
+        'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
+      );
+    this.#checkRecord();
+    if (this.#problems.size > 0)
+      await this.#addAllowed([...callers, ...tally.callers.values()], [...entityIds][0] ?? '');
+    const items = [...this.#items.values()];
+    if (
+      items.some(({ kind }) => kind === 'certificate') &&
+      listItemMounts(host, scope).some(({ engine }) => engine === 'cert')
+    )
+      this.#problems.add(
+        'Logins with its unstored certificates are not blocked. Check the logins of the cert auth method.',
+      );
+    return { items, problems: [...this.#problems] };
+  }
+
+  /** Uses are recorded by entity, so a contained credential also gets those of its holder's other credentials. */
+  async #addCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
+    const { host, tally } = this.#search;
+    const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
+    const callers: UseCaller[] = [];
+    for await (const scope of scanScopes(host, rootScope))
+      for await (const caller of iterateCallers(host, scope.id)) {
+        const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
+        const isKnown = caller.id === callerId || tally.callers.has(caller.id);
+        const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
+        if (!isKnown && !isDirect && (links.length === 0 || sparedUntilMs >= blockedMs)) continue;
+        if (!isWithin(scope, tally.scope.id)) {
+          this.#problems.add(
+            "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",
+          );
+          continue;
+        }
+        callers.push(caller);
+        const isCertain = isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || sparedUntilMs === 0));
+        for await (const use of iterateUsesOfCaller(host, caller))
+          if (!use.isMissing && use.lastMs + useResolutionMs > this.#fromMs) await this.#addUse(use, isCertain);
+      }
+    return callers;
+  }
+
+  async #addUse(use: Use, isCertain: boolean): Promise<void> {
+    const { host, tally } = this.#search;
+    const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
+    const mount = findItemMount(host, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
+    const path = use.path.slice(mount?.path.length ?? 0);
+    this.#hasDerived ||= capability === 'update' && derivingPathPattern.test(use.path);
+    if (isMerged) await this.#addFolder(use);
+    for (const exposure of isMerged ? [] : listExposures(mount)) {
+      const name = exposure.capability === capability ? exposure.pattern.exec(path)?.[1] : undefined;
+      if (mount !== undefined && name !== undefined)
+        return this.#addExposure({ scope, mount, exposure, name, path }, { isCertain, lastUsedMs });
+    }
+    if (!needsReview(mount?.engine ?? '', path, capability)) return;
+    const change = {
+      kind: 'change',
+      path: isMerged ? `${path}*` : path,
+      isCertain: isCertain && !isMerged,
+      lastUsedMs,
+    };
+    this.#add(createItem(host, { scope, mount }, { ...change, blockedMs: tally.containment.blockedMs }));
+  }
+
+  async #addFolder({ scope, capability, path: folder }: Use): Promise<void> {
+    const key = `${scope.id} ${capability} ${folder}`;
+    if (this.#expandedFolders.has(key)) return;
+    this.#expandedFolders.add(key);
+    for (const mount of listItemMounts(this.#search.host, scope))
+      if (folder.startsWith(mount.path) || mount.path.startsWith(folder))
+        await this.#addMatching(scope, mount, (path, needed) => needed === capability && path.startsWith(folder));
+  }
+
+  #checkRecord(): void {
+    const { host, tally, flush, untilMs, unlinked } = this.#search;
+    const evidence = readEvidence(host, tally.scope, flush, { withDescendants: true });
+    const format = (ms: number): string => new Date(ms).toISOString();
+    if (this.#fromMs < evidence.startMs && evidence.startMs <= flush.nowMs - useRetentionMs)
+      this.#problems.add(`Uses before ${format(evidence.startMs).slice(0, 10)} have expired.`);
+    const gaps = evidence.gaps.filter(({ fromMs, toMs }) => toMs >= this.#fromMs && fromMs <= untilMs);
+    for (const { fromMs, toMs, reason, node } of gaps.slice(-gapsListedMax)) {
+      const period = `${fromMs === 0 ? '' : `from ${format(fromMs)} `}until ${format(Math.min(toMs, untilMs))}`;
+      this.#problems.add(`Uses may be missing ${period} (${node === '' ? reason : `${reason}, ${node}`}).`);
+    }
+    if (gaps.length > gapsListedMax) this.#problems.add(`The record has ${gaps.length - gapsListedMax} earlier gaps.`);
+    const count = [...unlinked].reduce((sum, [scope, some]) => (isWithin(scope, tally.scope.id) ? sum + some : sum), 0);
+    if (count > 0 && this.#problems.size > 0 && this.#fromMs < evidence.startMs)
+      this.#problems.add(
+        `Orphan tokens, leases, secret IDs and certificates that record no origin were not revoked: ${count}.`,
+      );
+  }
+
+  async #addAllowed(callers: readonly PolicyHolder[], entityId: string): Promise<void> {
+    const { host, call, tally } = this.#search;
+    const { containment, scope: home } = tally;
+    const grants = await mapYielding(listLogins(host, home, containment), ({ mount, path = '' }) =>
+      findGrant(host, home, call, mount.path + path),
+    );
+    const own = [containment, ...grants].map((one) => ({
+      namespace: home.id,
+      entityId,
+      policies: one?.policies ?? [],
+    }));
+    for await (const scope of scanScopes(host, home)) {
+      if (this.#isFull()) return;
+      const acls = new Set(await mapYielding([...own, ...callers], (holder) => resolveAcl(host, holder, scope)));
+      for (const mount of listItemMounts(host, scope))
+        for (const acl of acls) {
+          this.#checks++;
+          await yieldIfTimeSliceElapsed(this.#pacer);
+          if (acl?.grantsBelow(mount.path) === true)
+            await this.#addMatching(scope, mount, (path, needed) =>
+              acl.capabilities(path).some((one) => one === needed || one === 'root'),
+            );
+        }
+    }
+  }
+
+  /** Adds each secret and role of a mount that has a matching API path, as possibly used. */
+  async #addMatching(
+    scope: Scope,
+    mount: ItemMount,
+    matches: (path: string, capability: string) => boolean,
+  ): Promise<void> {
+    for (const exposure of this.#isFull() ? [] : listExposures(mount))
+      for await (const key of scanKeys(getScanState(this.#search.host, mount.id), exposure.prefix)) {
+        if (this.#isFull()) return;
+        this.#checks += exposure.paths.length;
+        const name = key.slice(exposure.prefix.length);
+        const path = exposure.paths
+          .map((one) => one.replace('%', () => name))
+          .find((one) => matches(mount.path + one, exposure.capability));
+        if (path !== undefined)
+          this.#addExposure({ scope, mount, exposure, name, path }, { isCertain: false, lastUsedMs: 0 });
+      }
+  }
+
+  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>): void {
+    const { host, tally, untilMs } = this.#search;
+    const { mount, exposure, name, path } = candidate;
+    const { kind, findTtlSeconds = () => Number.POSITIVE_INFINITY } = exposure;
+    const ttlSeconds = findTtlSeconds(getScanState(host, mount.id), name);
+    if (ttlSeconds === undefined) return;
+    const issuedMs = use.lastUsedMs === 0 ? untilMs : Math.min(untilMs, use.lastUsedMs + useResolutionMs);
+    const validUntilMs = Number.isFinite(ttlSeconds) ? issuedMs + 1000 * (ttlSeconds || mount.maxLeaseTtlSeconds) : 0;
+    this.#add(
+      createItem(host, candidate, { ...use, kind, name, path, validUntilMs, blockedMs: tally.containment.blockedMs }),
+    );
+  }
+
+  #add(item: ContainmentItem): void {
+    const known = this.#items.get(item.id) ?? item;
+    if (known === item && this.#isFull()) return;
+    this.#items.set(item.id, {
+      ...known,
+      isCertain: known.isCertain || item.isCertain,
+      lastUsedMs: Math.max(known.lastUsedMs, item.lastUsedMs),
+      validUntilMs: Math.max(known.validUntilMs, item.validUntilMs),
+    });
+  }
+
+  #isFull(): boolean {
+    if (this.#search.call.signal.aborted) throw new LockstepError('deadline-exceeded', 'the scan of uses was canceled');
+    const isFull = this.#items.size >= itemsPerContainmentMax || this.#checks >= aclChecksPerContainmentMax;
+    if (isFull) this.#problems.add(tooManyItemsProblem);
+    return isFull;
+  }
+}
+
+function listExposures(mount: ItemMount | undefined): readonly Exposure[] {
+  return mount === undefined || mount.path.startsWith('auth/') ? [] : (exposuresByEngine[mount.engine] ?? []);
+}
+
+function listItemMounts(host: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {
+  const ids = [mounts.identity, ...readMountTable(getRoutingState(host, mounts)).mounts.map(({ id }) => id)];
+  return ids.flatMap((id) => findItemMount(host, id) ?? []);
+}
+
+/** Returns a caller's current ACL, also if its entity has been disabled or deleted since. */
+function resolveAcl(
+  host: TokenVerifier,
+  { namespace, entityId, policies }: PolicyHolder,
+  scope: Scope,
+): Acl | undefined {
+  const token = { namespace: encodeNamespaceId(NamespaceId(namespace)), entityId, policies };
+  const inherited = listIdentityPolicies(
+    readIdentity(host, { mounts: getNamespaceMounts(NamespaceId(namespace)) }, entityId),
+  );
+  try {
+    const withoutEntity = { ...token, entityId: '', policies: [...policies, ...inherited] };
+    return (resolvePermissions(host, token, scope) ?? resolvePermissions(host, withoutEntity, scope))?.acl;
+  } catch (error) {
+    // Policies above the size limit allow nothing.
+    if (error instanceof LockstepError && error.code === 'denied') return undefined;
+    throw error;
+  }
+}

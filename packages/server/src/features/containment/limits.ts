@@ -1,0 +1,30 @@
+/**
+ * Maximum blocks and items of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
+ * namespace. A restore's log entry must hold all blocks, and items are outside the storage quotas.
+ */
+export const containmentLimits = {
+  blocks: { cluster: 20_000, tenant: 2_000 },
+  items: { cluster: 1_000_000, tenant: 50_000 },
+} as const;
+/** Maximum items that one scan lists for a containment. Each status request reads all of them. */
+export const itemsPerContainmentMax = 10_000;
+/** Maximum checks of a path against an ACL for one containment, which take a few seconds. */
+export const aclChecksPerContainmentMax = 2_000_000;
+/** Maximum callers that a scan remembers from the tokens of one containment. */
+export const callersPerScanMax = 1_000;
+/** Credentials of each kind that a status names. */
+export const credentialsListedMax = 20;
+/** Gaps in the record of uses that a status names. */
+export const gapsListedMax = 10;
+/** Revocations or items per transaction. Applying one takes a few milliseconds. */
+export const recordsPerBatchMax = 128;
+/** Time after which a scan leaves the lists of further containments to the next scan, which also serves new ones. */
+export const listingDurationMsMax = 10_000;
+/** While only earlier revocations remain, the leader waits this many times as long as the last scan took. */
+export const rescanPauseFactor = 4;
+/** Time after which a request starts no further rotation, so that it responds before its deadline. */
+export const rotationDurationMsMax = 10_000;
+/** Maximum items or containments in one page, and items in one dismissal. */
+export const pageSizeMax = 1_000;
+/** Maximum length of a reason, which each dismissed item stores. */
+export const reasonLengthMax = 256;

@@ -1,0 +1,166 @@
+// The steps that follow a containment.
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { containmentPrefix, parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
+import {
+  type Containment,
+  type ContainmentItem,
+  containmentItemCodec,
+  type TokenFact,
+} from '@lockstep/auth/token/facts.generated';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { RotateResponse } from '@lockstep/contract/containment-reports';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { Host } from '../../request/host.ts';
+import { handleRequest } from '../../request/pipeline/handle-request.ts';
+import { buildEvent, describeOperator } from './contain.ts';
+import { findItemMount, isItemOpen } from './items.ts';
+import { rotationDurationMsMax } from './limits.ts';
+import { evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
+import { getStore, listItems } from './store.ts';
+
+/** Dismisses items by ID or path. A path that is in several lists is ambiguous. */
+export async function dismissItems(
+  host: Host,
+  call: Call,
+  containment: Containment,
+  { items: names, reason }: { readonly items: readonly string[]; readonly reason: string },
+): Promise<Decision<TokenFact>> {
+  const { key } = containment;
+  const { problems } = requireScan(host, containment);
+  const stored = (await listItems(host, containment)).filter(({ id }) => id !== evidenceItemId);
+  const open = new Set(await filterOpenItems(host, call, stored));
+  const entries = await mapYielding(stored, (item) => {
+    const path = formatFullPath(host, call, item);
+    const short =
+      findItemMount(host, item.mount)?.engine === 'kv'
+        ? path.slice(0, -item.path.length) + item.path.replace(/^data\//, '')
+        : path;
+    return [...new Set([item.id, path, short])].map((name) => ({ name, item }));
+  });
+  const evidence = { ...containmentItemCodec.initial, id: evidenceItemId, revision: problems.join('\n') };
+  if (problems.length > 0) open.add(evidence);
+  const byName = Map.groupBy([...entries.flat(), { name: evidenceItemId, item: evidence }], ({ name }) => name);
+  const selected = names.flatMap((name, at) => {
+    const matches = byName
+      .get(name)
+      ?.map(({ item }) => item)
+      .filter((item) => open.has(item));
+    if (matches === undefined) throw fieldError('items', `has no item of this containment at index ${at}`);
+    if (matches.length > 1)
+      throw fieldError(
+        'items',
+        `has a path of several items at index ${at}; use one of ${matches.map(({ id, kind }) => `${id} (${kind})`).join(', ')}`,
+      );
+    return matches;
+  });
+  const dismissal = { dismissedMs: call.now, dismissedBy: describeOperator(call), reason };
+  const items = [...new Set(selected)].map((item) => ({ ...item, ...dismissal }));
+  call.state.version(containmentPrefix + key);
+  return { facts: [{ type: 'containmentItemsStored', key, items }], reply: { data: { dismissed: items.length } } };
+}
+
+/** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */
+export async function rotateAccounts(host: Host, call: Call, containment: Containment): Promise<RotateResponse> {
+  requireScan(host, containment);
+  const endMs = performance.now() + rotationDurationMsMax;
+  const accounts = await listOpenItems(host, call, containment, 'static-account');
+  const rotated: string[] = [];
+  const failed: { readonly path: string; readonly error: string }[] = [];
+  for (const item of accounts) {
+    if (performance.now() > endMs) break;
+    const path = formatFullPath(host, call, item);
+    const error = await rotateAccount(host, call, item);
+    if (error === undefined) rotated.push(path);
+    else failed.push({ path, error });
+  }
+  return { rotated, failed, remaining: accounts.length - rotated.length - failed.length };
+}
+
+/** Returns an error message, or undefined once the account is replaced. */
+async function rotateAccount(host: Host, call: Call, item: ContainmentItem): Promise<string | undefined> {
+  const mount = findItemMount(host, item.mount);
+  if (mount === undefined) return 'the mount was disabled; change the password in the database';
+  // One rotation finishes a pending one, and each of the role's two accounts needs another.
+  for (let rotation = 0; rotation < 3; rotation++) {
+    const response = await handleRequest(host, {
+      operation: 'write',
+      namespace: call.namespace.path + formatItem(host, call, item).namespace,
+      path: `${mount.path}rotate-role/${item.name}`,
+      data: {},
+      token: call.presentedToken,
+      remoteAddress: call.from?.address ?? '',
+      transport: 'http',
+      requestId: generateUuid(call.random),
+      idempotencyKey: undefined,
+      wrapTtl: undefined,
+      deadlineMs: rotationDurationMsMax,
+      signal: call.signal,
+    });
+    if (response.kind === 'error') return response.messages.join('; ');
+    if (!isItemOpen(host, item, call.now)) return undefined;
+  }
+  return 'the role was recreated; check its accounts, and dismiss the item';
+}
+
+/** Allows new logins of a contained principal. */
+export async function release(host: Host, call: Call, containment: Containment): Promise<Decision<TokenFact>> {
+  const { key } = containment;
+  if (containment.release !== undefined)
+    return { reply: { data: { containment: formatContainment(host, call, containment) } } };
+  if (!readScan(call.state, key).isFinished)
+    throw new LockstepError(
+      'failed-precondition',
+      'credentials of this principal are still being revoked; read the status',
+    );
+  const logins = (await listOpenItems(host, call, containment, 'login')).map((item) =>
+    formatFullPath(host, call, item),
+  );
+  if (logins.length > 0)
+    throw new LockstepError(
+      'failed-precondition',
+      `the old credential could log in again; first replace or dismiss ${logins.join(', ')}`,
+    );
+  const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
+  const others = containment.principals
+    .flatMap((principal) => readBlocks(call.state, principal))
+    .filter((block) => block.key !== key && block.releasedMs === 0)
+    .map((block) => `The containment ${parseContainmentKey(block.key).id} still blocks this principal.`);
+  return {
+    facts: [{ type: 'containmentReleased', ...released }],
+    events: [buildEvent('release', containment)],
+    reply: {
+      data: { containment: formatContainment(host, call, { ...containment, release: released }) },
+      ...(others.length === 0 ? {} : { warnings: [...new Set(others)] }),
+    },
+  };
+}
+
+async function listOpenItems(
+  host: Host,
+  call: Call,
+  containment: Containment,
+  kind: string,
+): Promise<readonly ContainmentItem[]> {
+  return await filterOpenItems(
+    host,
+    call,
+    (await listItems(host, containment)).filter((item) => item.kind === kind),
+  );
+}
+
+function requireScan(host: Host, { key }: Containment): ReturnType<typeof readScan> {
+  const scan = readScan(getStore(host), key);
+  if (scan.scannedMs > 0) return scan;
+  throw new LockstepError(
+    'failed-precondition',
+    'the first scan has not finished; try again when the status has a scan_time',
+  );
+}
+
+function formatFullPath(host: Host, call: Call, item: ContainmentItem): string {
+  const { namespace, path } = formatItem(host, call, item);
+  return namespace + path;
+}

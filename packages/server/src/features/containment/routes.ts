@@ -1,0 +1,160 @@
+// START HERE: the routes under `sys/containment`. docs/design/containment.md explains the mechanism.
+import { parseContainmentKey } from '@lockstep/auth/token/containment/records';
+import { type Containment, type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
+import type { ContainmentList } from '@lockstep/contract/containment-reports';
+import { parseDuration } from '@lockstep/contract/duration';
+import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { booleanField, integerField, listField, refuseNulls, textField } from '@lockstep/contract/fields';
+import type { PageRequest } from '@lockstep/contract/list-page';
+import { provenanceFactVersion } from '@lockstep/contract/provenance';
+import { Secret } from '@lockstep/contract/secret';
+import { secretField } from '@lockstep/contract/secret-fields';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { Host } from '../../request/host.ts';
+import type { FlushMembers } from '../access/uses/evidence.ts';
+import { listUnwrittenContainments } from './carryover.ts';
+import { contain, previewContainment } from './contain.ts';
+import { requireContainment } from './find-containment.ts';
+import { pageSizeMax, reasonLengthMax } from './limits.ts';
+import { dismissItems, release, rotateAccounts } from './remedies.ts';
+import { formatContainment, readStatus } from './status.ts';
+import { scanContainments } from './store.ts';
+
+const route = createRouteFactory<TokenFact>();
+const common = {
+  operation: 'write',
+  needsSudo: true,
+  isPriority: true,
+  allowedWhenDiskFull: true,
+  lockExemption: 'revocation',
+} as const;
+
+const principal = secretField(
+  textField({
+    description:
+      'Containment ID, entity, login name, SPIFFE ID, token, accessor, lease ID, database user or serial number',
+    required: true,
+    max: batchTokenLengthMax,
+  }),
+);
+const reason = textField({ description: 'Reason, for the incident record', default: '', max: reasonLengthMax });
+const limit = integerField({ description: 'Maximum entries of each list', default: 100, min: 1, max: pageSizeMax });
+
+const containFields = refuseNulls({
+  principal,
+  dry_run: booleanField({ description: 'Change nothing, and return what would be ended and listed', default: false }),
+  // Not a duration field, for which an empty value would mean 0 and so spare everything.
+  since: textField({
+    description:
+      'Spare the secret IDs, orphan tokens and certificates that the principal issued longer ago than this duration',
+    default: '',
+  }),
+  reason,
+  force: booleanField({ description: "Allow a containment that blocks the request's own token", default: false }),
+});
+
+/** Returns the routes. They use the token store's state. */
+export function containmentRoutes(host: Host, flushMembers: FlushMembers): Engine {
+  return defineEngine<TokenFact>({
+    kind: 'containment',
+    description: 'containment of stolen credentials',
+    facts: tokenFacts,
+    standby: { ordinaryWrites: ['*/status', '*/dismiss', '*/release'] },
+    routes: [
+      route({
+        ...common,
+        operation: 'read',
+        path: 'containment',
+        summary: "List the namespace's containments",
+        fields: { after: textField({ description: 'Start after this ID', default: '', max: 64 }), limit },
+        handle: async (call, page) => ({ reply: { data: await listContainments(host, call, page) } }),
+      }),
+      route({
+        ...common,
+        path: 'containment/contain',
+        summary: 'Block a principal, and revoke everything that derives from it',
+        fields: containFields,
+        handle: async (call, fields) => {
+          const sinceSeconds = fields.since.trim() === '' ? undefined : parseDuration('since', fields.since);
+          const options = { ...fields, sinceSeconds, principal: parseSelector(call, fields) };
+          if (!fields.dry_run) return await contain(host, call, options);
+          return {
+            reply: { data: await host.withoutTracking(() => previewContainment(host, call, options, flushMembers)) },
+          };
+        },
+      }),
+      ...followUpRoutes(host),
+    ],
+    apply: () => {
+      throw new Error('containments are applied by the token engine');
+    },
+  });
+}
+
+function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
+  const find = (call: Call, fields: { readonly principal: string }): Promise<Containment> =>
+    requireContainment(host, call, parseSelector(call, fields));
+  const items = listField({ description: 'IDs or paths of items, or evidence', required: true, max: pageSizeMax });
+  return [
+    route({
+      ...common,
+      path: 'containment/status',
+      summary: 'Read what remains of a containment',
+      fields: refuseNulls({ principal, offset: integerField({ description: 'Entries to skip', default: 0 }), limit }),
+      handle: async (call, fields) => ({
+        reply: { data: await readStatus(host, call, await find(call, fields), fields) },
+      }),
+    }),
+    route({
+      ...common,
+      path: 'containment/dismiss',
+      summary: 'Remove items from the lists of a containment',
+      fields: refuseNulls({ principal, items, reason }),
+      handle: async (call, fields) => dismissItems(host, call, await find(call, fields), fields),
+    }),
+    route({
+      ...common,
+      path: 'containment/rotate',
+      summary: 'Rotate the static accounts that a contained principal read',
+      fields: refuseNulls({ principal }),
+      handle: async (call, fields) => {
+        const containment = await find(call, fields);
+        return {
+          reply: {},
+          ignoresConflicts: 'each rotation is a request of its own',
+          effect: async (during) => ({
+            reply: { data: await host.withoutTracking(() => rotateAccounts(host, during, containment)) },
+          }),
+        };
+      },
+    }),
+    route({
+      ...common,
+      path: 'containment/release',
+      summary: 'Allow new logins of a contained principal',
+      fields: refuseNulls({ principal }),
+      handle: async (call, fields) => release(host, call, await find(call, fields)),
+    }),
+  ];
+}
+
+function parseSelector(call: Call, fields: { readonly principal: string }): Secret {
+  requireFactVersion(call, provenanceFactVersion, 'containment');
+  return Secret.fromText(fields.principal.trim());
+}
+
+/** Works before an upgrade is finished too, because the restore of an older snapshot keeps the blocks. */
+async function listContainments(host: Host, call: Call, page: PageRequest): Promise<ContainmentList> {
+  const byId = new Map<string, Containment>();
+  for await (const one of scanContainments(host, call.namespace.id, page.after))
+    if (byId.set(parseContainmentKey(one.key).id, one).size > page.limit) break;
+  for (const one of await listUnwrittenContainments(host)) {
+    const { namespace, id } = parseContainmentKey(one.key);
+    if (namespace === call.namespace.id && id > page.after && !byId.has(id)) byId.set(id, one);
+  }
+  const selected = [...byId.values()].sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, page.limit);
+  const containments = await mapYielding(selected, (one) => formatContainment(host, call, one));
+  return { containments, next: byId.size > page.limit ? (containments.at(-1)?.id ?? '') : '' };
+}

@@ -1,0 +1,197 @@
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { parseContainmentKey, readContainmentState, readScan } from '@lockstep/auth/token/containment/records';
+import type { Containment, ContainmentItem, ContainmentScan } from '@lockstep/auth/token/facts.generated';
+import type * as json from '@lockstep/contract/containment-reports';
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { parsePrincipal } from '@lockstep/contract/provenance';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { areRequestedCallsAllowed } from '../../apply/external-calls.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { findScope, getCallScope } from '../../request/scope.ts';
+import { getScanState } from '../access/credentials.ts';
+import { createHoldings } from '../access/holdings.ts';
+import { toCredentialList } from './credential-tally.ts';
+import { findItemMount, isItemOpen, listLogins } from './items.ts';
+import { getStore, listItems } from './store.ts';
+
+/** The ID of the item that records the dismissal of the evidence's problems. Its revision is their text. */
+export const evidenceItemId = 'evidence';
+
+type ListName = 'valid_elsewhere' | 'replace' | 'review';
+type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;
+type Page = { readonly offset: number; readonly limit: number };
+
+const taintAction = "Wait until they expire, or write the mount's rotation/taint and dismiss this item.";
+
+const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, action: string]> = {
+  'x509-svid': ['valid_elsewhere', taintAction],
+  'jwt-svid': ['valid_elsewhere', taintAction],
+  certificate: [
+    'valid_elsewhere',
+    'Wait until the unstored certificates expire, or replace the CA and dismiss this item.',
+  ],
+  'ssh-certificate': ['valid_elsewhere', 'Wait until they expire, or replace the CA and dismiss this item.'],
+  'identity-token': ['valid_elsewhere', 'Wait until they expire, or replace the signing key and dismiss this item.'],
+  secret: ['replace', 'Change the secret where it is valid, and write the new value.'],
+  'static-account': ['replace', 'Rotate the role, once for each of its accounts.'],
+  key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
+  login: ['replace', 'Replace or delete the login credential. If another system manages it, then dismiss this item.'],
+  change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
+};
+
+export async function readStatus(
+  host: StateReader,
+  call: Call,
+  containment: Containment,
+  page: Page,
+): Promise<json.ContainmentStatus> {
+  // Read the scan first. A scan is stored after its items, so none of those can be missing.
+  const scan = readScan(getStore(host), containment.key);
+  const summary = formatContainment(host, call, containment);
+  const items = await listItems(host, containment);
+  const lists = await formatOpenItems(host, call, items, page);
+  const hasScan = scan.scannedMs > 0;
+  const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
+  const accepted = items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
+  const dismissed = items.filter(({ id, dismissedMs }) => dismissedMs > 0 && id !== evidenceItemId);
+  const credentials = decodeScannedCredentials(hasScan ? scan : { credentialsJson: '' });
+  const hasEvidence = problems.length === 0 || accepted !== undefined;
+  return {
+    containment: summary,
+    is_resolved: scan.isFinished && hasEvidence && Object.values(lists).every(({ total }) => total === 0),
+    scan_time: formatTime(scan.scannedMs),
+    ...credentials,
+    ...lists,
+    dismissed: {
+      total: dismissed.length,
+      items: dismissed.slice(page.offset, page.offset + page.limit).map((item) => ({
+        ...formatItem(host, call, item),
+        dismissed_time: new Date(item.dismissedMs).toISOString(),
+        dismissed_by: item.dismissedBy,
+        reason: item.reason,
+      })),
+    },
+    evidence: { is_complete: problems.length === 0, problems, is_dismissed: accepted !== undefined },
+    notes: [
+      ...listNotes(host, containment, credentials),
+      ...(accepted
+        ? [
+            `${accepted.dismissedBy} accepted the incomplete evidence at ${formatTime(accepted.dismissedMs)}. ${accepted.reason}`.trim(),
+          ]
+        : []),
+    ],
+  };
+}
+
+export function decodeScannedCredentials({
+  credentialsJson,
+}: Pick<ContainmentScan, 'credentialsJson'>): ScannedCredentials {
+  const none = toCredentialList(createHoldings());
+  return credentialsJson === '' ? { ending: none, spared: none, revoked: none.counts } : JSON.parse(credentialsJson);
+}
+
+export function filterOpenItems(
+  host: StateReader,
+  call: Call,
+  items: readonly ContainmentItem[],
+): Promise<readonly ContainmentItem[]> {
+  const { stableMs } = call.cluster.time();
+  return filterYielding(items, (item) => isItemOpen(host, item, stableMs));
+}
+
+/** Returns a page of each list, with the certain items first. */
+export async function formatOpenItems(
+  host: StateReader,
+  call: Call,
+  items: readonly ContainmentItem[],
+  { offset, limit }: Page,
+): Promise<Record<ListName, json.RemainingList>> {
+  const open = await mapYielding(await filterOpenItems(host, call, items), (item) => formatItem(host, call, item));
+  const select = (name: ListName): json.RemainingList => {
+    const list = open.filter(({ kind }) => itemKinds[kind][0] === name);
+    list.sort(
+      (a, b) => Number(b.is_certain) - Number(a.is_certain) || (a.namespace + a.path < b.namespace + b.path ? -1 : 1),
+    );
+    return { total: list.length, items: list.slice(offset, offset + limit) };
+  };
+  return { valid_elsewhere: select('valid_elsewhere'), replace: select('replace'), review: select('review') };
+}
+
+export function formatItem(host: StateReader, call: Call, item: ContainmentItem): json.RemainingItem {
+  const kind = decodeKind<json.RemainingItem>(item);
+  return {
+    id: item.id,
+    kind,
+    namespace: findScope(host, NamespaceId(item.namespace))?.path.slice(call.namespace.path.length) ?? '(deleted)/',
+    path: (findItemMount(host, item.mount)?.path ?? item.mountPath) + item.path,
+    is_certain: item.isCertain,
+    last_used: formatTime(item.lastUsedMs),
+    valid_until: formatTime(item.validUntilMs),
+    action: itemKinds[kind][1],
+  };
+}
+
+/** Describes a containment of the call's namespace. A restore may have kept only its blocks. */
+export function formatContainment(host: StateReader, call: Call, containment: Containment): json.Containment {
+  const { key, principals, sparedUntilMs, blockedMs, release } = containment;
+  const { id } = parseContainmentKey(key);
+  const scope = getCallScope(call);
+  const entityId = parsePrincipal(principals[0] ?? '', 'entity')?.id;
+  const entity = readEntity(getScanState(host, scope.mounts.identity), entityId ?? '');
+  const paths = [
+    ...containment.paths,
+    ...(entity ? [`identity/entity/name/${entity.name}`, `identity/entity/id/${entity.id}`] : []),
+    ...listLogins(host, scope, containment).flatMap(({ mount, path }) => (path === undefined ? [] : mount.path + path)),
+  ];
+  return {
+    id,
+    kind: decodeKind<json.Containment>(containment),
+    name: containment.name || (entityId === undefined ? id : `entity:${entity?.name ?? entityId}`),
+    entity_id: entityId ?? containment.entityId,
+    entity_name: entity?.name ?? containment.entityName,
+    state: readContainmentState(getStore(host), containment),
+    reason: containment.reason,
+    contained_time: new Date(containment.containedMs || blockedMs - host.time.offsetMs).toISOString(),
+    contained_by: containment.containedBy,
+    spared_until: sparedUntilMs === 0 ? null : formatTime(sparedUntilMs - host.time.offsetMs),
+    released_time: formatTime(release?.releasedMs ?? 0),
+    released_by: release?.releasedBy ?? '',
+    paths: [...new Set(paths)],
+  };
+}
+
+export function listNotes(
+  host: StateReader,
+  { kind, entityName, sparedUntilMs }: Containment,
+  { ending, revoked }: Pick<ScannedCredentials, 'ending' | 'revoked'>,
+): readonly string[] {
+  const isCredential = ['token', 'secret-id', 'certificate'].includes(kind);
+  const notes: readonly (readonly [applies: boolean, note: string])[] = [
+    [
+      isCredential && entityName !== '',
+      `The entity ${entityName} is not contained. The lists can include the uses of its other credentials.`,
+    ],
+    [sparedUntilMs > 0, 'Spared secret IDs, orphan tokens and certificates work for anyone who kept a copy.'],
+    [
+      ending.counts.leases > 0 && !areRequestedCallsAllowed(host),
+      'Leases are not revoked until an operator runs `lockstep lease resume`.',
+    ],
+    [revoked.certificates > 0, 'A peer accepts a revoked certificate unless it checks the CRL or OCSP.'],
+    [
+      true,
+      'A login is not blocked if it uses an unstored certificate, or a password or secret ID that the principal read or set for another.',
+    ],
+    [
+      true,
+      'A restore into a new cluster keeps only the containments in the snapshot, and a promotion those that the standby has.',
+    ],
+  ];
+  return notes.filter(([applies]) => applies).map(([, note]) => note);
+}
+
+function decodeKind<T extends { readonly kind: string }>({ kind }: { readonly kind: string }): T['kind'] {
+  return kind;
+}
+
+const formatTime = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString());
