@@ -42,7 +42,7 @@ import { reportUnused } from './unused-report.ts';
 
 /** Returns the read-only routes under `sys/access`. `contract/access-reports.ts` declares their responses. */
 export function createAccessReportRoutes(host: Host, flushMembers: FlushMembers): Engine {
-  const dependencies = { host, flushMembers, queues: new TenantQueryQueues() };
+  const dependencies = { host, flushMembers, queues: new TenantQueryQueues(), unusedQueues: new TenantQueryQueues() };
   return defineEngine<never>({
     kind: 'access',
     description: 'access reports',

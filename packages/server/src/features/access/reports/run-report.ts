@@ -20,6 +20,8 @@ export interface ReportDependencies {
   readonly host: Host;
   readonly flushMembers: FlushMembers;
   readonly queues: TenantQueryQueues;
+  /** `unused` reads the whole record and runs routinely, so it must not delay the other reports. */
+  readonly unusedQueues: TenantQueryQueues;
 }
 
 interface ReportJob {
@@ -40,7 +42,7 @@ export function runReport(dependencies: ReportDependencies, call: Call, job: Rep
 }
 
 async function buildInTurn(
-  { host, flushMembers, queues }: ReportDependencies,
+  { host, flushMembers, queues, unusedQueues }: ReportDependencies,
   call: Call,
   { path, fields, build }: ReportJob,
 ): Promise<Report> {
@@ -55,7 +57,8 @@ async function buildInTurn(
   const notes = new Set(restriction === undefined ? [] : [restriction]);
   const current = { state: host.state.bind(host), acls: new AclCache() };
   const context = { host, call, scope, current, visibility, range: fields, startMs, evidence, notes, pace };
-  const body = await queues.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
+  const queue = path === 'sys/access/unused' ? unusedQueues : queues;
+  const body = await queue.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
 }
 
