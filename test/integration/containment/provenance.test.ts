@@ -236,7 +236,12 @@ describe('finding a principal', () => {
     const ann = await root.hire('ann');
     const accessor = await ann.lookUp('accessor');
     const names = [
-      'ann', 'userpass/Ann', 'login:auth/userpass/ann', ann.token, accessor, await ann.lookUp('entity_id'),
+      'ann',
+      'userpass/Ann',
+      'login:auth/userpass/ann',
+      ann.token,
+      accessor,
+      await ann.lookUp('entity_id'),
       await root.ask('sys/audit-hash/file', { input: accessor }, 'data.hash'),
       (await ann.obtain('auth/token/create', { type: 'batch' })).token,
       await ann.ask('ssh/creds/web', { ip: '127.0.0.1' }, 'lease_id'),

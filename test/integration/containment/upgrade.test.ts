@@ -36,7 +36,8 @@ test('older tokens match by entity and parent, also after the restore of a snaps
   await write('sys/containment/contain', { principal: token });
   expect(await Promise.all([child, newOrphan, orphan].map(works))).toEqual([false, false, true]);
   await write('sys/containment/contain', { principal: 'hosts/web' });
-  const readStatus = async (): Promise<unknown> => (await write('sys/containment/status', { principal: 'hosts/web' })).data;
+  const readStatus = async (): Promise<unknown> =>
+    (await write('sys/containment/status', { principal: 'hosts/web' })).data;
   expect(await readStatus()).toMatchObject({ is_resolved: false, scan_time: null, evidence: { is_complete: false } });
 
   await old.restore(snapshot);

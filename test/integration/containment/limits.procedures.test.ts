@@ -1,0 +1,44 @@
+import { randomUUID } from 'node:crypto';
+import { containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { toFactRecord } from '@lockstep/server/features/containment/store';
+import { expect, onTestFinished, test } from 'vitest';
+import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { waitTimeoutMs } from '../../support/wait.ts';
+
+test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
+  const { node, ask, save, restore, close } = await openRestoreTestNode();
+  onTestFinished(close);
+  const write = (path: string, data = {}) => ask({ operation: 'write', path, data });
+  const contain = (namespace: string, name: string) =>
+    write(`${namespace}sys/containment/contain`, { principal: `spiffe-id:spiffe://example.org/${name}` });
+  const fill = async (tenant: string, count: number): Promise<void> => {
+    for (let done = 0; done < count; done += 1000) {
+      const facts = Array.from({ length: Math.min(1000, count - done) }, (_, at) => {
+        const block = {
+          key: `root/${tenant}${100_000 + done + at}`,
+          principals: [`:e:${randomUUID()}`],
+          blockedMs: 2 ** 40,
+        };
+        return toFactRecord(node.host, {
+          ...containmentCodec.initial,
+          ...block,
+          type: 'containmentStarted',
+          kind: 'entity',
+          tenant,
+        });
+      });
+      await node.host.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+    }
+  };
+  await write('sys/cluster/upgrade');
+  await write('sys/namespaces/limited');
+  const snapshot = await save();
+  await fill('peer', 9_999);
+  await contain('limited/', 'a');
+  await expect(contain('limited/', 'b')).rejects.toThrow('at most 20000 blocks');
+  await fill('root', 9_999);
+  await contain('', 'a');
+  await restore(snapshot);
+  await expect(contain('', 'b')).rejects.toThrow('at most 20000 blocks');
+  await contain('', 'a');
+});
