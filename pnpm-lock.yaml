@@ -454,6 +454,9 @@ importers:
       '@fontsource-variable/instrument-sans':
         specifier: 'catalog:'
         version: 5.3.0
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
       dotenv:
         specifier: 'catalog:'
         version: 18.0.10

@@ -5,6 +5,7 @@ import './style/base.css';
 import './style/components.css';
 import './style/forms.css';
 import './style/pages.css';
+import './style/reports.css';
 import { render } from 'preact';
 import { handleOidcCallback } from './api/oidc.ts';
 import { Console } from './console.tsx';

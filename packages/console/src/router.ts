@@ -70,7 +70,10 @@ export function useSelectedNamespace(): string {
 
 /** Opens a page of a namespace. Assigning to `location` would reload the console, which ends a login that is kept in memory. */
 export function selectNamespace(namespace: string, link: string = buildLink('home')): void {
-  const search = namespace === '' ? '' : `?${new URLSearchParams({ namespace })}`;
-  history.pushState(null, '', `${location.pathname}${search}${link}`);
+  history.pushState(null, '', buildNamespaceUrl(namespace, link));
   dispatchEvent(new PopStateEvent('popstate'));
+}
+
+export function buildNamespaceUrl(namespace: string, link: string): string {
+  return `${location.pathname}${namespace === '' ? '' : `?${new URLSearchParams({ namespace })}`}${link}`;
 }

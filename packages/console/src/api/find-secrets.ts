@@ -34,6 +34,7 @@ export async function findSecrets(
   searchText: string,
   { signal, onProgress }: SearchOptions,
 ): Promise<void> {
+  const spellings = listSpellings(session.mounts, searchText);
   const needle = searchText.toLowerCase();
   const found = new Map<string, SecretMatch>();
   const add = ({ path }: KvMount, name: string, matchedMetadata = ''): void => {
@@ -54,12 +55,14 @@ export async function findSecrets(
         }
         scanned += 1;
         const note = notes.find((item) => item.toLowerCase().includes(needle));
-        if (`${needle.includes('/') ? `${mount.path}/` : ''}${path}`.toLowerCase().includes(needle)) add(mount, path);
+        const text = `${needle.includes('/') ? `${mount.path}/` : ''}${path}`.toLowerCase();
+        if (spellings.some((spelling) => text.includes(spelling.toLowerCase()))) add(mount, path);
         else if (note !== undefined) add(mount, path, note);
       }
       if (!isComplete && unlisted.push(`${mount.path}/${folder}`) <= triedFoldersMax) {
-        const name = folder + removePrefix(removePrefix(searchText, `${mount.path}/`), folder);
-        if (await isReadable(session, mount, name, signal)) add(mount, name);
+for (const spelling of spellings) {
+const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
+        if (await isReadable(session, mount, name, signal)) add(mount, name);}
       }
       signal.throwIfAborted();
       onProgress({ found: [...found.values()], scanned, unlisted: [...unlisted] });
@@ -67,6 +70,13 @@ export async function findSecrets(
   };
   // A worker exits if the queue is empty, even though another may still add folders. Repeat until none remain.
   while (folders.length > 0) await Promise.all(Array.from({ length: listConcurrency }, walk));
+}
+
+/** Returns the text, after its short form if it is the API path of a versioned secret. A folder may be named `data`. */
+export function listSpellings(mounts: Session['mounts'], text: string): readonly string[] {
+  const mount = mounts.find(({ path, type }) => type === 'kv-v2' && text.startsWith(`${path}/`));
+  if (mount === undefined) return [text];
+  return [...new Set([mount.path + text.slice(mount.path.length).replace(/^\/(meta)?data\//, '/'), text])];
 }
 
 function removePrefix(text: string, prefix: string): string {

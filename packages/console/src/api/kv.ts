@@ -18,6 +18,8 @@ export interface SecretVersion {
   /** Deletion time, or NaN if the version is not deleted. */
   readonly deletedMs: number;
   readonly isDestroyed: boolean;
+  /** Each field is empty if it is unknown. */
+  readonly author: { readonly name: string; readonly entityId: string };
 }
 
 export async function listKvMounts(session: Session, signal?: AbortSignal): Promise<readonly KvMount[]> {
@@ -114,6 +116,8 @@ export interface SecretHistory {
   readonly versions: readonly SecretVersion[];
   readonly current: number;
   readonly customMetadata: JsonObject;
+  /** The time at which a new version is due, or NaN. */
+  readonly nextRotationMs: number;
 }
 
 export async function readSecretHistory(
@@ -125,17 +129,20 @@ export async function readSecretHistory(
   const { data } = await session.request(buildKvApiPath(mount, 'metadata', name), { signal });
   const versions = Object.entries(asObject(data['versions'])).map(([number, info]) => {
     const version = asObject(info);
+    const { actor, entity_id: entityId } = asObject(version['created_by']);
     return {
       number: Number(number),
       createdMs: Date.parse(asString(version['created_time'])),
       deletedMs: Date.parse(asString(version['deletion_time'])),
       isDestroyed: version['destroyed'] === true,
+      author: { name: asString(actor), entityId: asString(entityId) },
     };
   });
   return {
     versions: versions.sort((a, b) => b.number - a.number),
     current: asNumber(data['current_version']),
     customMetadata: asObject(data['custom_metadata']),
+    nextRotationMs: Date.parse(asString(data['next_rotation_time'])),
   };
 }
 

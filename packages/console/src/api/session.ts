@@ -1,3 +1,4 @@
+import type { UnusedReport } from '@lockstep/contract/access-reports';
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Login } from './login.ts';
@@ -16,6 +17,8 @@ export interface Session extends Login {
   /** The secrets engines in which the token may do something. */
   readonly mounts: readonly Mount[];
   readonly request: Requester;
+  /** The report that is too expensive to repeat on each visit to the home page. */
+  readonly homeCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;
   /** Returns to the login page, which shows `reason`. */
   readonly end: (reason?: string) => void;
 }

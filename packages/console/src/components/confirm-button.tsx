@@ -1,47 +1,58 @@
+import type { ProposedChange } from '@lockstep/contract/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { ImpactCheck } from '../reports/impact.tsx';
 import { ActionForm, Dialog, TextField } from './forms.tsx';
 
-interface ConfirmButtonProps {
+interface ConfirmProps {
   readonly label: string;
   readonly question: string;
   /** Text that the user must type to confirm, for an action that destroys data. */
   readonly confirmation?: string;
+  /** The request that `onConfirm` sends. The dialog shows whom it would deny before the user can confirm. */
+  readonly change?: ProposedChange;
   readonly isDangerous?: boolean;
   readonly onConfirm: () => Promise<void>;
   readonly children?: ComponentChildren;
 }
 
-/** Button that asks before it acts. The dialog stays open and shows the error if the action fails. */
-export function ConfirmButton(props: ConfirmButtonProps): JSX.Element {
-  const { label, confirmation, isDangerous = true } = props;
+/** Button that asks before it acts. `name` tells screen readers what it acts on. */
+export function ConfirmButton({ name, ...props }: ConfirmProps & { readonly name?: string }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
-  const close = (): void => setOpen(false);
   return (
     <>
-      <button type="button" class="quiet" onClick={() => setOpen(true)}>
-        {label}
+      <button type="button" class="quiet" aria-label={name && `${props.label} ${name}`} onClick={() => setOpen(true)}>
+        {props.label}
       </button>
-      {isOpen ? (
-        <Dialog title={props.question} onClose={close}>
-          {props.children === undefined ? null : <p>{props.children}</p>}
-          <ActionForm
-            submitLabel={label}
-            isDangerous={isDangerous}
-            onCancel={close}
-            onSubmit={async (field) => {
-              if (confirmation !== undefined && field('confirmation').trim() !== confirmation)
-                throw new Error(`Type ${confirmation} to confirm.`);
-              await props.onConfirm();
-              close();
-            }}
-          >
-            {confirmation === undefined ? null : (
-              <TextField name="confirmation" label={`Type ${confirmation} to confirm`} isMono required />
-            )}
-          </ActionForm>
-        </Dialog>
-      ) : null}
+      {isOpen ? <ConfirmDialog {...props} onClose={() => setOpen(false)} /> : null}
     </>
+  );
+}
+
+/** Asks for confirmation. The dialog stays open and shows the error if the action fails. */
+export function ConfirmDialog(props: ConfirmProps & { readonly onClose: () => void }): JSX.Element {
+  const { label, confirmation, change, isDangerous = true, onClose } = props;
+  const [isReady, setReady] = useState(change === undefined);
+  return (
+    <Dialog title={props.question} onClose={onClose}>
+      {props.children === undefined ? null : <p>{props.children}</p>}
+      {change === undefined ? null : <ImpactCheck change={change} onSettled={() => setReady(true)} />}
+      <ActionForm
+        submitLabel={label}
+        isDangerous={isDangerous}
+        isReady={isReady}
+        onCancel={onClose}
+        onSubmit={async (field) => {
+          if (confirmation !== undefined && field('confirmation').trim() !== confirmation)
+            throw new Error(`Type ${confirmation} to confirm.`);
+          await props.onConfirm();
+          onClose();
+        }}
+      >
+        {confirmation === undefined ? null : (
+          <TextField name="confirmation" label={`Type ${confirmation} to confirm`} isMono required />
+        )}
+      </ActionForm>
+    </Dialog>
   );
 }

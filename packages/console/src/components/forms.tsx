@@ -147,6 +147,8 @@ interface ActionFormProps {
   readonly isDangerous?: boolean;
   /** False if the token's policies do not allow the action. The form then only shows its values. */
   readonly isAllowed?: boolean | undefined;
+  /** False while the user must wait for something before submitting. */
+  readonly isReady?: boolean;
   readonly children?: ComponentChildren;
 }
 
@@ -156,6 +158,7 @@ export function ActionForm({
   onCancel,
   isDangerous = false,
   isAllowed = true,
+  isReady = true,
   children,
 }: ActionFormProps): JSX.Element {
   const [errorMessage, setErrorMessage] = useState('');
@@ -182,7 +185,7 @@ export function ActionForm({
       <ErrorMessage text={errorMessage} />
       <div class="buttons">
         {isAllowed ? (
-          <button type="submit" class={isDangerous ? 'danger' : undefined} disabled={isBusy}>
+          <button type="submit" class={isDangerous ? 'danger' : undefined} disabled={isBusy || !isReady}>
             {submitLabel}
           </button>
         ) : (

@@ -46,3 +46,14 @@ export function ExpiryBar({ fromMs, untilMs }: { readonly fromMs: number; readon
     </span>
   );
 }
+
+/** Shows an RFC 3339 time as `3 days ago` or `in 3 days`, with the date as its tooltip. */
+export function RelativeTime({ time }: { readonly time: string }): JSX.Element {
+  const ms = Date.parse(time);
+  const ageMs = useNow(30_000) - ms;
+  return (
+    <time class="timestamp" dateTime={time} title={formatLocalTime(ms)}>
+      {ageMs < 0 ? `in ${formatDuration(ageMs)}` : `${formatDuration(ageMs)} ago`}
+    </time>
+  );
+}

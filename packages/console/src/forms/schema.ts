@@ -97,6 +97,11 @@ export function listResourceTypes(document: MountDocument): readonly ResourceTyp
     .flatMap((template) => parseResourceType(document, template) ?? []);
 }
 
+/** Reports whether the resources are entities, groups, or the roles or users of an auth method. */
+export function isPrincipalType({ isCollection, createForm }: ResourceType): boolean {
+  return isCollection && createForm.fields.some(({ choicesPath }) => choicesPath === 'sys/policies/acl');
+}
+
 const getWrite = ({ paths }: MountDocument, template: string): JsonObject =>
   asObject(asObject(paths[template])['post']);
 const getHints = (operation: JsonObject): JsonObject => asObject(operation['x-lockstep-form']);

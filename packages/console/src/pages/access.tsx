@@ -12,16 +12,32 @@ import { EnableMountPage, MountList } from './mounts/mount-list.tsx';
 import { MountPage } from './mounts/mount.tsx';
 import { PolicyPage } from './policy.tsx';
 import { ExplainDenialPage } from './explain-denial.tsx';
+import { accessChecks } from './home/access-checks.ts';
+import { AccessLookup } from './inventory/lookup.tsx';
+import { PathPage } from './inventory/path.tsx';
+import { PrincipalPage } from './inventory/principal.tsx';
+import { RotationsPage } from './inventory/rotations.tsx';
+import { TightenPage } from './inventory/tighten.tsx';
+import { UnusedPage } from './inventory/unused.tsx';
 
-/** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…`, `#/access/enable` and `#/access/method/MOUNT/…`. */
+/** Renders `#/access` and the pages below it, such as `#/access/policy/NAME` and `#/access/method/MOUNT/…`. */
 export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: HashRoute): JSX.Element {
   if (kind === 'policy') return <PolicyPage key={name} name={name} />;
+  if (kind === 'tighten') return <TightenPage key={name} name={name} since={query.get('since') ?? ''} />;
+  if (kind === 'path') return <PathPage key={name} path={name} />;
+  if (kind === 'principal') return <PrincipalPage key={name} name={name} />;
+  if (kind === 'unused') return <UnusedPage since={query.get('since') ?? undefined} />;
+  if (kind === 'rotations') return <RotationsPage />;
   if (kind === 'why') return <ExplainDenialPage id={query.get('id') ?? ''} />;
   if (kind === 'method') return <MountPage key={name} path={`auth/${name}`} parts={rest} />;
   if (kind === 'enable') return <EnableMountPage mountClass="auth" />;
   return (
     <>
-      <h1>Access</h1>
+      <header class="title">
+        <h1>Access</h1>
+        <ReportLinks />
+      </header>
+      <AccessLookup />
       <CapabilityCheck />
       <AuthMethods />
       <IfAllowed path="sys/policies/" to="list">
@@ -29,6 +45,12 @@ export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: Ha
       </IfAllowed>
     </>
   );
+}
+
+function ReportLinks(): JSX.Element {
+  const { permissions, mounts } = useSession();
+  const allowed = accessChecks.filter(({ isAllowed }) => isAllowed(permissions, mounts));
+  return <p class="notes">{allowed.map(({ title, href }) => <a key={href} href={href}>{title}</a>)}</p>;
 }
 
 /** Form that checks the capabilities on a path for the current token or a token accessor. */

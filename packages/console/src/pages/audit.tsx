@@ -1,12 +1,14 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type JsonObject, asObject, asString } from '../api/fields.ts';
+import { type JsonObject, asObject, asObjectArray, asString, asStringArray } from '../api/fields.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { toApiError, useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { formatLocalTime } from '../components/time.tsx';
 import { navigate, buildLink, type HashRoute } from '../router.ts';
+import { SearchedPaths } from '../components/searched-paths.tsx';
+import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
 
 const filterNames = [
   'path',
@@ -16,6 +18,8 @@ const filterNames = [
   'since',
   'user',
   'role',
+  'host',
+  'spiffe_id',
   'display_name',
   'remote_address',
   'request_id',
@@ -29,6 +33,10 @@ interface Page {
   readonly next: string;
   /** Nodes that could not be searched. */
   readonly failedNodes: readonly JsonObject[];
+  /** The spellings of the path that were searched. */
+  readonly paths: readonly string[];
+  /** The nodes that were searched, with the start of their logs. */
+  readonly nodes: readonly JsonObject[];
 }
 
 async function fetchPage(session: Session, query: URLSearchParams, after: string, signal?: AbortSignal): Promise<Page> {
@@ -40,6 +48,8 @@ async function fetchPage(session: Session, query: URLSearchParams, after: string
   return {
     requests: Array.isArray(data['requests']) ? data['requests'].map(asObject) : [],
     next: asString(data['next']),
+    paths: asStringArray(data['paths']),
+    nodes: asObjectArray(data['nodes']),
     failedNodes: Array.isArray(data['failed_nodes']) ? data['failed_nodes'].map(asObject) : [],
   };
 }
@@ -110,6 +120,8 @@ function Filters({ query }: { readonly query: URLSearchParams }): JSX.Element {
       <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h or 2026-03-01" />
       <TextField name="user" label="User" value={query.get('user') ?? ''} />
       <TextField name="role" label="Role" value={query.get('role') ?? ''} />
+      <TextField name="host" label="Host" value={query.get('host') ?? ''} />
+      <TextField name="spiffe_id" label="SPIFFE ID" value={query.get('spiffe_id') ?? ''} isMono />
       <TextField name="display_name" label="Display name" value={query.get('display_name') ?? ''} />
       <TextField
         name="remote_address"
@@ -131,8 +143,8 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
     try {
       const page = await fetchPage(session, query, next);
       setPage({
+        ...page,
         requests: [...requests, ...page.requests],
-        next: page.next,
         failedNodes: [...failedNodes, ...page.failedNodes],
       });
       setErrorMessage('');
@@ -142,6 +154,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
   };
   return (
     <>
+      <Coverage {...first} />
       <FailedNodes nodes={failedNodes} />
       {requests.length === 0 ? (
         <EmptyState title={next === '' ? 'No matching requests' : 'No recent matching requests'} />
@@ -177,6 +190,17 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
   );
 }
 
+function Coverage({ paths, nodes }: Page): JSX.Element {
+  const formatStart = ({ name, log_start_time: time }: JsonObject): string =>
+    `${asString(name)} (${formatLocalTime(Date.parse(asString(time))) || 'unknown'})`;
+  return (
+    <div class="evidence" role="note" aria-label="Evidence">
+      <SearchedPaths paths={paths} />
+      <p>Requests before the start of a node's log are unknown: {nodes.map(formatStart).join(', ')}.</p>
+    </div>
+  );
+}
+
 function FailedNodes({ nodes }: { readonly nodes: readonly JsonObject[] }): JSX.Element | null {
   if (nodes.length === 0) return null;
   return (
@@ -193,7 +217,6 @@ function FailedNodes({ nodes }: { readonly nodes: readonly JsonObject[] }): JSX.
 
 function Request({ request }: { readonly request: JsonObject }): JSX.Element {
   const error = asString(request['error']);
-  const [displayName, role] = [asString(request['display_name']), asString(request['role'])];
   return (
     <tr>
       <td class="timestamp" title={`${asString(request['time'])}, request ${asString(request['request_id'])}`}>
@@ -201,10 +224,7 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
       </td>
       <td class="node-name">{asString(request['node'])}</td>
       <td class="mono">{asString(request['remote_address'])}</td>
-      <td title={displayName}>
-        {asString(request['user']) || displayName || 'unauthenticated'}
-        {role === '' ? null : <small> role {role}</small>}
-      </td>
+      <UserCell request={request} />
       <td>{asString(request['operation'])}</td>
       <td class="mono path">
         {asString(request['namespace']) === '' ? null : (
@@ -216,5 +236,19 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
         {error === '' ? asString(request['outcome']) : <em class="gone">{asString(request['outcome'])}</em>}
       </td>
     </tr>
+  );
+}
+
+function UserCell({ request }: { readonly request: JsonObject }): JSX.Element {
+  const field = (name: string): string => asString(request[name]);
+  return (
+    <td class="user" title={field('display_name')}>
+      <PrincipalLink
+        path={getEntityPath(field('entity_id')) || field('accessor')}
+        name={field('spiffe_id') || field('user') || field('display_name') || 'unauthenticated'}
+      />
+      {field('host') === '' ? null : <> on <PrincipalLink path={`identity/entity/name/${field('host')}`} name={field('host')} /></>}
+      {field('role') === '' ? null : <small> role {field('role')}</small>}
+    </td>
   );
 }

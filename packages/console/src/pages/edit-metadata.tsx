@@ -7,6 +7,7 @@ import { Dialog } from '../components/forms.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { GeneratedForm } from '../forms/generated-form.tsx';
 import { type Field, type FormSchema, readRouteForm } from '../forms/schema.ts';
+import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
 
 interface MetadataProps {
   /** The secret's path below `metadata/`, with the mount and not percent-encoded. */
@@ -15,16 +16,40 @@ interface MetadataProps {
 }
 
 /** Edits the custom metadata and the version settings of a KV version 2 secret. */
-export function EditMetadataButton({ path, onDone }: MetadataProps): JSX.Element | null {
+export function EditMetadataButton(props: MetadataProps): JSX.Element {
+  return <MetadataButton {...props} title="Edit metadata" selectFields={withCustomMetadataFirst} />;
+}
+
+/** Shows and edits the date by which a secret needs a new version. `dueMs` is NaN if it has none. */
+export function RotationDate({ dueMs, ...props }: MetadataProps & { readonly dueMs: number }): JSX.Element {
+  const leftMs = dueMs - useNow(30_000);
+  const state = `Rotation is ${leftMs < 0 ? 'overdue by' : 'due in'} ${formatDuration(leftMs)}`;
+  return (
+    <div class="notes">
+      <span class={leftMs < 0 ? 'gone' : undefined}>
+        {Number.isNaN(dueMs) ? 'No rotation date' : `${state} (${formatLocalTime(dueMs)})`}
+      </span>
+      <MetadataButton {...props} title="Set rotation date" selectFields={selectRotationFields} />
+    </div>
+  );
+}
+
+interface MetadataFormProps extends MetadataProps {
+  readonly title: string;
+  readonly selectFields: (form: FormSchema) => FormSchema;
+}
+
+function MetadataButton(props: MetadataFormProps): JSX.Element | null {
+  const { path, title, onDone } = props;
   const { can } = useSession().permissions;
   const [isOpen, setOpen] = useState(false);
   if (!can(path, 'update')) return null;
   return (
     <>
       <button type="button" class="quiet" onClick={() => setOpen(true)}>
-        Edit metadata
+        {title}
       </button>
-      {isOpen ? <MetadataDialog path={path} onDone={() => (setOpen(false), onDone())} /> : null}
+      {isOpen ? <MetadataDialog {...props} onDone={() => (setOpen(false), onDone())} /> : null}
     </>
   );
 }
@@ -36,14 +61,19 @@ function withCustomMetadataFirst(form: FormSchema): FormSchema {
   return { ...form, fields: [...custom.map((field): Field => ({ ...field, type: 'map' })), ...others] };
 }
 
-function MetadataDialog({ path, onDone }: MetadataProps): JSX.Element {
+function selectRotationFields(form: FormSchema): FormSchema {
+  const fields = form.fields.filter(({ name }) => name === 'rotate_by' || name === 'rotation_period');
+  return { ...form, fields: fields.map((field) => ({ ...field, isCommon: true })) };
+}
+
+function MetadataDialog({ path, title, selectFields, onDone }: MetadataFormProps): JSX.Element {
   const { request } = useSession();
   const [query] = useQuery(path, async (signal) => ({
-    form: withCustomMetadataFirst(await readRouteForm(request, path, signal)),
+    form: selectFields(await readRouteForm(request, path, signal)),
     stored: (await request(encodePath(path), { signal })).data,
   }));
   return (
-    <Dialog title="Edit metadata" onClose={onDone}>
+    <Dialog title={title} onClose={onDone}>
       <QueryResult query={query} resource="the metadata">
         {({ form, stored }) => (
           <GeneratedForm

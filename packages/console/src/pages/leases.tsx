@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asString } from '../api/fields.ts';
+import { asObject, asString, type JsonObject } from '../api/fields.ts';
 import { listMounts } from '../api/mounts.ts';
 import { listKeys } from '../api/pki.ts';
 import { encodePath, hasStatus } from '../api/request.ts';
@@ -10,12 +10,16 @@ import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../c
 import { ExpiryBar } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
+import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
 
 interface Lease {
   readonly id: string;
   readonly fromMs: number;
   readonly untilMs: number;
   readonly isRenewable: boolean;
+  /** The database user or serial number, or empty. */
+  readonly credentialName: string;
+  readonly holder: JsonObject;
 }
 
 /** Maximum leases shown per folder, because each needs its own lookup request. */
@@ -79,7 +83,7 @@ async function lookUpLease(session: Session, id: string, signal: AbortSignal): P
   try {
     const { data } = await session.request('sys/leases/lookup', { method: 'POST', body: { lease_id: id }, signal });
     const fromMs = Date.parse(asString(data['last_renewal'] ?? data['issue_time']));
-    return { id, fromMs, untilMs: Date.parse(asString(data['expire_time'])), isRenewable: data['renewable'] === true };
+    return { id, fromMs, untilMs: Date.parse(asString(data['expire_time'])), isRenewable: data['renewable'] === true, credentialName: asString(data['credential_name']), holder: asObject(data['holder']) };
   } catch (error) {
     if (toApiError(error).status === 400) return undefined;
     throw error;
@@ -132,13 +136,14 @@ export function LeaseList({
 }
 
 function LeaseRow({
-  lease: { id, fromMs, untilMs, isRenewable },
+  lease,
   onChange,
 }: {
   readonly lease: Lease;
   readonly onChange: () => void;
 }): JSX.Element {
   const session = useSession();
+  const { id, fromMs, untilMs, isRenewable } = lease;
   const [errorMessage, setErrorMessage] = useState('');
   const change = async (action: 'renew' | 'revoke'): Promise<void> => {
     try {
@@ -166,7 +171,24 @@ function LeaseRow({
           </button>
         </IfAllowed>
       </span>
+      <LeaseHolder {...lease} />
       <ErrorMessage text={errorMessage} />
     </li>
+  );
+}
+
+function LeaseHolder({ id, credentialName, holder }: Lease): JSX.Element {
+  const field = (name: string): string => asString(holder[name]);
+  const [name, hostName] = [field('display_name') || field('entity_name'), field('host_entity_name')];
+  return (
+    <p class="notes muted">
+      {credentialName === '' ? null : <code>{credentialName}</code>}
+      {name === '' ? null : (
+        <span>
+          Held by <PrincipalLink path={getEntityPath(field('entity_id')) || id} name={name} />
+          {hostName === '' ? null : <> on <PrincipalLink path={getEntityPath(field('host_entity_id'))} name={hostName} /></>}
+        </span>
+      )}
+    </p>
   );
 }

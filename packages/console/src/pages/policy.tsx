@@ -1,77 +1,113 @@
+import type { ProposedChange } from '@lockstep/contract/access-reports';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { asString, type JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
-import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
-import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { ActionForm, TextField } from '../components/forms.tsx';
 import { navigate, buildLink } from '../router.ts';
+import { canReadReport, readReport } from '../api/access-reports.ts';
+import { encodePath, hasStatus } from '../api/request.ts';
+import { ConfirmButton, ConfirmDialog } from '../components/confirm-button.tsx';
+import { Breadcrumbs } from '../components/navigation.tsx';
+import { QueryResult } from '../components/query-result.tsx';
+import { ObjectTabs } from './inventory/object-tabs.tsx';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
 /** Page that edits a policy, or creates one if `name` is empty. */
 export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
-  const session = useSession();
-  const path = `sys/policies/acl/${encodeURIComponent(name)}`;
-  const [policy] = useQuery(path, async (signal) =>
-    name === '' ? { policy: policyTemplate } : (await session.request(path, { signal })).data,
-  );
   return (
     <>
-      <nav class="breadcrumbs" aria-label="Breadcrumb">
-        <a href={buildLink('access')}>Access</a>
-        <span>{name === '' ? 'New policy' : name}</span>
-      </nav>
-      <h1 class={name === '' ? undefined : 'mono'}>{name === '' ? 'New policy' : name}</h1>
-      {policy.kind === 'failed' ? <ApiErrorNotice error={policy.error} resource="this policy" /> : null}
-      {policy.kind === 'loading' ? <LoadingIndicator resource="the policy" /> : null}
-      {policy.kind === 'loaded' ? <Editor name={name} stored={policy.value} /> : null}
+      <PolicyHeader name={name} current="edit" />
+      <PolicyEditor name={name} />
     </>
   );
 }
 
-function Editor({ name, stored }: { readonly name: string; readonly stored: JsonObject }): JSX.Element {
-  const session = useSession();
-  const [text, setText] = useState(asString(stored['policy']));
-  const [isRemoving, setRemoving] = useState(false);
-  const { can } = session.permissions;
+export function PolicyHeader({ name, current }: { readonly name: string; readonly current: 'edit' | 'tighten' }): JSX.Element {
+  const { request, permissions } = useSession();
+  const path = `sys/policies/acl/${name}`;
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={name || 'New policy'} />
+      <header class="title">
+        <h1 class={name === '' ? undefined : 'mono'}>{name || 'New policy'}</h1>
+        {['', 'default', 'root'].includes(name) || !permissions.can(path, 'delete') ? null : (
+          <ConfirmButton
+            label="Delete"
+            question={`Delete ${name}?`}
+            change={{ operation: 'delete', path }}
+            onConfirm={async () => {
+              await request(encodePath(path), { method: 'DELETE' });
+              navigate(buildLink('access'));
+            }}
+          >
+            Tokens with this policy keep its name but immediately lose the permissions that it grants.
+          </ConfirmButton>
+        )}
+      </header>
+      {name === '' ? null : <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />}
+    </>
+  );
+}
+
+/** Edits a policy, starting from `proposal` or else from its stored text. */
+export function PolicyEditor({ name, proposal }: { readonly name: string; readonly proposal?: string }): JSX.Element {
+  const { request } = useSession();
+  const [policy] = useQuery<JsonObject>(name, async (signal) =>
+    name === '' ? { policy: policyTemplate } : (await request(encodePath(`sys/policies/acl/${name}`), { signal })).data,
+  );
+  return (
+    <QueryResult query={policy} resource="this policy">
+      {(stored) => <PolicyForm name={name} initial={{ ...stored, policy: proposal ?? stored['policy'] }} />}
+    </QueryResult>
+  );
+}
+
+function PolicyForm({ name, initial }: { readonly name: string; readonly initial: JsonObject }): JSX.Element {
+  const { request, permissions } = useSession();
+  const [text, setText] = useState(asString(initial['policy']));
+  const [pending, setPending] = useState<ProposedChange>();
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
+  const save = async ({ path, fields }: ProposedChange): Promise<void> => {
+    await request(encodePath(path), { method: 'POST', body: fields });
+    navigate(buildLink('access'));
+  };
+  // A new policy denies callers only if its name is already in use, so it rarely needs a confirmation.
+  const mayDeny = (change: ProposedChange): Promise<boolean> =>
+    readReport(request, 'impact', { changes: [change], limit: 1 }).then(
+      ({ impacted, unevaluated }) => impacted.total + unevaluated.length > 0,
+      (error: unknown) => !hasStatus(error, 403),
+    );
   return (
     <>
       <ActionForm
         submitLabel={name === '' ? 'Create' : 'Save'}
-        isAllowed={name === '' || can(`sys/policies/acl/${name}`, 'update')}
+        isAllowed={name === '' || permissions.can(`sys/policies/acl/${name}`, 'update')}
         onSubmit={async (field) => {
-          const policyName = name === '' ? field('name').trim() : name;
-          await session.request(`sys/policies/acl/${encodeURIComponent(policyName)}`, {
-            method: 'POST',
-            body: { policy: text, allow_slashes_in_identity_templates: stored['allow_slashes_in_identity_templates'] },
-          });
-          navigate(buildLink('access'));
+          const change: ProposedChange = {
+            operation: 'write',
+            path: `sys/policies/acl/${name || field('name').trim()}`,
+            fields: { policy: text, allow_slashes_in_identity_templates: initial['allow_slashes_in_identity_templates'] },
+          };
+          if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(change)))) setPending(change);
+          else await save(change);
         }}
       >
         {name === '' ? <TextField name="name" label="Name" isMono required autoFocus /> : null}
         <CodeBox text={text} onChange={setText} label="The policy's rules" />
       </ActionForm>
-      {name === '' || name === 'default' || !can(`sys/policies/acl/${name}`, 'delete') ? null : (
-        <button type="button" class="quiet" onClick={() => setRemoving(true)}>
-          Delete this policy
-        </button>
+      {pending === undefined ? null : (
+        <ConfirmDialog
+          label="Save"
+          question={`Save ${name || 'this policy'}?`}
+          change={pending}
+          isDangerous={false}
+          onConfirm={() => save(pending)}
+          onClose={() => setPending(undefined)}
+        />
       )}
-      {isRemoving ? (
-        <Dialog title={`Delete ${name}?`} onClose={() => setRemoving(false)}>
-          <p>Tokens with this policy keep its name but immediately lose the permissions that it grants.</p>
-          <ActionForm
-            submitLabel="Delete"
-            isDangerous
-            onCancel={() => setRemoving(false)}
-            onSubmit={async () => {
-              await session.request(`sys/policies/acl/${encodeURIComponent(name)}`, { method: 'DELETE' });
-              navigate(buildLink('access'));
-            }}
-          />
-        </Dialog>
-      ) : null}
     </>
   );
 }

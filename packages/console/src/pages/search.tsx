@@ -1,10 +1,11 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { findSecrets, type SearchProgress } from '../api/find-secrets.ts';
+import { findSecrets, listSpellings, type SearchProgress } from '../api/find-secrets.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { EmptyState, ErrorMessage } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { SearchedPaths } from '../components/searched-paths.tsx';
 
 const visibleResultsMax = 200;
 
@@ -46,6 +47,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
             ? `${found.length.toLocaleString()} found${looked === 0 ? '' : ` among ${looked.toLocaleString()} secrets that you can list`}`
             : `Searched ${looked.toLocaleString()} secrets …`}
       </p>
+      <SearchedPaths paths={searchText.includes('/') ? listSpellings(session.mounts, searchText) : []} />
       {unlisted.length === 0 ? null : (
         <p class="muted">
           You may not list <code>{unlisted[0]}</code>

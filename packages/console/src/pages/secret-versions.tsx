@@ -15,8 +15,10 @@ import { toApiError, useQuery } from '../api/use-query.ts';
 import { LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
+import { ConfirmButton } from '../components/confirm-button.tsx';
+import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
 
-interface VersionsProps {
+export interface VersionsProps {
   readonly mount: KvMount;
   readonly name: string;
   readonly history: SecretHistory;
@@ -37,6 +39,9 @@ export function SecretVersionList(props: VersionsProps): JSX.Element {
               Version {version.number}
             </a>
             <VersionAge version={version} />
+            {version.author.name === '' ? null : (
+              <span class="about">by <PrincipalLink path={getEntityPath(version.author.entityId)} name={version.author.name} /></span>
+            )}
             <span class="buttons">
               <VersionActions {...props} version={version} />
               {version.number === shown || version.isDestroyed || version.deletedMs <= Date.now() ? null : (
@@ -93,16 +98,28 @@ function VersionActions({
     await session.request(path, { method: 'POST', body: { versions: [version.number] } });
     onChange();
   };
+  if (!isDeleted)
+    return (
+      <ConfirmButton
+        label="Delete"
+        name={`version ${version.number}`}
+        question={`Delete version ${version.number} of ${name}?`}
+        change={{ operation: 'write', path: buildKvPolicyPath(mount, kind, name), fields: { versions: [version.number] } }}
+        onConfirm={change}
+      >
+        Clients can no longer read this version. You can undelete it.
+      </ConfirmButton>
+    );
   return (
     <>
       <ErrorMessage text={errorMessage} />
       <button
         type="button"
         class="quiet"
-        aria-label={`${isDeleted ? 'Undelete' : 'Delete'} version ${version.number}`}
+        aria-label={`Undelete version ${version.number}`}
         onClick={() => void change().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
       >
-        {isDeleted ? 'Undelete' : 'Delete'}
+        Undelete
       </button>
     </>
   );

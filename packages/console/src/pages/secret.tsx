@@ -15,14 +15,16 @@ import {
 } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { type QueryState, useQuery } from '../api/use-query.ts';
-import { ActionForm, Dialog } from '../components/forms.tsx';
+import { ConfirmButton } from '../components/confirm-button.tsx';
 import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { navigate, buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
-import { EditMetadataButton } from './edit-metadata.tsx';
+import { EditMetadataButton, RotationDate } from './edit-metadata.tsx';
 import { SecretEditor } from './edit-secret.tsx';
-import { SecretVersionList } from './secret-versions.tsx';
+import { SecretVersionList, type VersionsProps } from './secret-versions.tsx';
+import { canReadReport } from '../api/access-reports.ts';
+import { SecretAccess } from './inventory/path.tsx';
 
 interface SecretProps {
   readonly mount: KvMount;
@@ -30,7 +32,7 @@ interface SecretProps {
   readonly query: URLSearchParams;
 }
 
-const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {} };
+const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {}, nextRotationMs: Number.NaN };
 
 /** Page that shows a secret's masked value, versions and actions. */
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
@@ -88,9 +90,23 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
       {value.kind === 'failed' ? <ApiErrorNotice error={value.error} resource="this value" /> : null}
       {value.kind === 'loaded' ? <Value fields={secret?.fields} version={shown} /> : null}
       <CustomMetadata notes={info.customMetadata} />
-      {info.versions.length > 0 ? (
-        <SecretVersionList mount={mount} name={name} history={info} shown={shown} onChange={refresh} />
+      {exists ? <Details mount={mount} name={name} history={info} shown={shown} onChange={refresh} /> : null}
+    </>
+  );
+}
+
+function Details(props: VersionsProps): JSX.Element {
+  const { mount, name, history, onChange } = props;
+  const { permissions } = useSession();
+  return (
+    <>
+      {history.versions.length > 0 ? (
+        <>
+          <RotationDate path={buildKvPolicyPath(mount, 'metadata', name)} dueMs={history.nextRotationMs} onDone={onChange} />
+          <SecretVersionList {...props} />
+        </>
       ) : null}
+      {canReadReport(permissions, 'path') ? <SecretAccess path={buildKvPolicyPath(mount, 'data', name)} /> : null}
     </>
   );
 }
@@ -190,37 +206,25 @@ interface DeleteButtonProps {
 
 function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JSX.Element {
   const session = useSession();
-  const [isConfirming, setConfirming] = useState(false);
-  const close = (): void => setConfirming(false);
   const isPermanent = isDeleted || !mount.isVersioned;
   const kind = isDeleted ? 'metadata' : 'data';
+  const path = buildKvPolicyPath(mount, kind, name);
   return (
-    <>
-      <IfAllowed path={buildKvPolicyPath(mount, kind, name)} to="delete">
-        <button type="button" class="quiet" onClick={() => setConfirming(true)}>
-          Delete
-        </button>
-      </IfAllowed>
-      {isConfirming ? (
-        <Dialog title={isPermanent ? `Permanently delete ${name}?` : `Delete ${name}?`} onClose={close}>
-          <p>
-            {isPermanent
-              ? 'This deletes the secret with all its versions and metadata. It cannot be undone.'
-              : 'Clients can no longer read the latest version. You can undelete it from the version list.'}
-          </p>
-          <ActionForm
-            submitLabel="Delete"
-            isDangerous
-            onCancel={close}
-            onSubmit={async () => {
-              await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE' });
-              close();
-              if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
-              else onDone();
-            }}
-          />
-        </Dialog>
-      ) : null}
-    </>
+    <IfAllowed path={path} to="delete">
+      <ConfirmButton
+        label="Delete"
+        question={isPermanent ? `Permanently delete ${name}?` : `Delete ${name}?`}
+        change={{ operation: 'delete', path }}
+        onConfirm={async () => {
+          await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE' });
+          if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
+          else onDone();
+        }}
+      >
+        {isPermanent
+          ? 'This deletes the secret with all its versions and metadata. It cannot be undone.'
+          : 'Clients can no longer read the latest version. You can undelete it from the version list.'}
+      </ConfirmButton>
+    </IfAllowed>
   );
 }

@@ -5,12 +5,16 @@ import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
 import { listMounts, type Mount } from '../../api/mounts.ts';
 import type { Permissions } from '../../api/permissions.ts';
 import { encodePath, type Requester } from '../../api/request.ts';
+import type { Session } from '../../api/session.ts';
+import { formatCount } from '../../components/count.ts';
 import { formatDuration } from '../../components/time.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
 
 export interface Finding {
   readonly needsAttention: boolean;
+  /** True if the check lacks the evidence to say that all is well. */
+  readonly isIncomplete?: boolean;
   readonly summary: string;
   readonly details?: readonly string[];
 }
@@ -20,7 +24,7 @@ export interface Check {
   readonly isRootOnly: boolean;
   readonly isAllowed: (permissions: Permissions, mounts: readonly Mount[]) => boolean;
   readonly href: string;
-  readonly run: (request: Requester, nowMs: number) => Promise<Finding>;
+  readonly run: (request: Requester, nowMs: number, session: Session) => Promise<Finding>;
 }
 
 const hourMs = 3_600_000;
@@ -78,15 +82,13 @@ export const checks: readonly Check[] = [
   },
 ];
 
-const count = (number: number, noun: string): string => `${number.toLocaleString()} ${noun}${number === 1 ? '' : 's'}`;
-
 async function checkNodes(request: Requester): Promise<Finding> {
   const members = asObjectArray((await request('sys/cluster/members')).data['members']);
   const details = members.flatMap(({ name, is_reachable: isReachable, is_caught_up: isCaughtUp }) => {
     if (isReachable !== true) return [`${asString(name)} is unreachable`];
     return isCaughtUp === true ? [] : [`${asString(name)} has not caught up`];
   });
-  const summary = `${members.length - details.length} of ${count(members.length, 'node')} healthy`;
+  const summary = `${members.length - details.length} of ${formatCount(members.length, 'node')} healthy`;
   return { needsAttention: details.length > 0, summary, details };
 }
 
@@ -108,7 +110,7 @@ async function checkAuthorities(request: Requester, nowMs: number): Promise<Find
     return pki.length === 0 && spiffe.length > 0
       ? { needsAttention: false, summary: 'No problem in SPIFFE mounts' }
       : expiry;
-  const summary = `${count(problems.length, 'problem')} in SPIFFE mounts`;
+  const summary = `${formatCount(problems.length, 'problem')} in SPIFFE mounts`;
   return {
     needsAttention: true,
     summary: expiry.needsAttention ? `${expiry.summary}; ${summary}` : summary,
@@ -139,7 +141,7 @@ async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: 
   const summary =
     expiring.length === 0
       ? `The next CA expires in ${formatDuration(first.leftMs)}`
-      : `${count(expiring.length, 'CA')} with less than 90 days left`;
+      : `${formatCount(expiring.length, 'CA')} with less than 90 days left`;
   return {
     needsAttention: expiring.length > 0,
     summary: unchecked === 0 ? summary : `${summary}; ${unchecked} more not checked`,
@@ -181,7 +183,7 @@ async function checkLeases(request: Requester): Promise<Finding> {
       summary: 'Revocation is paused after a restore; run lockstep lease resume',
       details,
     };
-  const summary = details.length === 0 ? 'No lease is stuck' : `${count(details.length, 'lease')} could not be revoked`;
+  const summary = details.length === 0 ? 'No lease is stuck' : `${formatCount(details.length, 'lease')} could not be revoked`;
   return { needsAttention: details.length > 0, summary, details };
 }
 
@@ -219,7 +221,7 @@ async function checkLockedUsers(request: Requester): Promise<Finding> {
   const total = asNumber((await request('sys/locked-users')).data['total']);
   return {
     needsAttention: total > 0,
-    summary: total === 0 ? 'No user is locked out' : `${count(total, 'user')} locked out`,
+    summary: total === 0 ? 'No user is locked out' : `${formatCount(total, 'user')} locked out`,
   };
 }
 

@@ -7,6 +7,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { buildLink } from '../../router.ts';
 import { type Check, checks, type Finding } from './checks.ts';
 import { type Item, type ItemList, itemLists, visibleItemsMax } from './items.ts';
+import { accessChecks } from './access-checks.ts';
 
 const guides = [
   { id: 'ca', folder: 'sys/mounts/', title: 'Certificate authority', text: 'Issue short-lived TLS certificates.' },
@@ -23,7 +24,7 @@ const detailsMax = 5;
 /** Shows what needs attention, the guided setups that the token may follow, and its secrets and roles. */
 export function HomePage(): JSX.Element {
   const { namespace, permissions, mounts } = useSession();
-  const allowedChecks = checks.filter(
+  const allowedChecks = [...checks, ...accessChecks].filter(
     ({ isRootOnly, isAllowed }) => (!isRootOnly || namespace === '') && isAllowed(permissions, mounts),
   );
   const allowedGuides = guides.filter(({ folder }) => permissions.canBelow(folder, 'create', 'update'));
@@ -106,14 +107,15 @@ function describeResult(result: QueryState<Finding>): {
 } {
   if (result.kind === 'loading') return { style: '', state: '', summary: 'Checking …' };
   if (result.kind === 'failed') return { style: '', state: 'Not checked', summary: result.error.message };
-  const { needsAttention, summary } = result.value;
+  const { needsAttention, isIncomplete = false, summary } = result.value;
+  if (isIncomplete && !needsAttention) return { style: '', state: 'Incomplete', summary };
   return needsAttention ? { style: 'late', state: 'Attention', summary } : { style: 'ok', state: 'OK', summary };
 }
 
 function CheckRow({ check: { title, href, run } }: { readonly check: Check }): JSX.Element | null {
-  const { request } = useSession();
+  const session = useSession();
   const [result] = useQuery(title, (signal) =>
-    run((path, options) => request(path, { ...options, signal }), Date.now()),
+    run((path, options) => session.request(path, { ...options, signal }), Date.now(), session),
   );
   if (result.kind === 'failed' && result.error.status === 403) return null;
   const { style, state, summary } = describeResult(result);

@@ -7,14 +7,16 @@ import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigation.tsx';
 import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { formatLoginNames, listResources } from '../../forms/resources.ts';
-import { capitalize, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
+import { formatLoginNames, getResourcePath, listResources } from '../../forms/resources.ts';
+import { capitalize, isPrincipalType, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 import { IssuersView } from '../issuers.tsx';
 import { IfAllowed } from '../../components/if-allowed.tsx';
 import { buildMountLink, getMountListLink } from './mount-list.tsx';
 import { MountSettings } from './mount-settings.tsx';
 import { ResourcePage } from './resource.tsx';
+import { canReadReport } from '../../api/access-reports.ts';
+import { buildPrincipalLink } from '../../reports/links.tsx';
 
 interface MountContents {
   /** Undefined for `identity`, which cannot be tuned or disabled. */
@@ -139,7 +141,8 @@ function MountHeader({ mount, parents }: { readonly mount: Mount; readonly paren
 }
 
 function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
+  const opensReport = type.mount === 'identity' && isPrincipalType(type) && canReadReport(permissions, 'principal');
   const [entries] = useQuery(type.path, (signal) => listResources(request, type, signal));
   const plural = pluralize(type.noun);
   return (
@@ -162,7 +165,7 @@ function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
             <LinkList
               rows={found.map((entry) => ({
                 name: entry.label,
-                href: buildMountLink(type.mount, [type.path, entry.key]),
+                href: opensReport ? buildPrincipalLink(getResourcePath({ type, name: entry.key })) : buildMountLink(type.mount, [type.path, entry.key]),
                 notes: [
                   asString(entry.info['mount_path']) || asString(entry.info['issuer']) || formatLoginNames(entry),
                 ],

@@ -11,8 +11,10 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { ResponseFields, Warnings } from '../../components/response-fields.tsx';
 import { ResourceForm } from '../../forms/resource-form.tsx';
 import { getResourcePath, readResource, type ResourceRef } from '../../forms/resources.ts';
-import { capitalize } from '../../forms/schema.ts';
+import { capitalize, isPrincipalType } from '../../forms/schema.ts';
 import { navigate } from '../../router.ts';
+import { ObjectTabs } from '../inventory/object-tabs.tsx';
+import { buildMountLink } from './mount-list.tsx';
 
 interface ResourcePageProps {
   /** An empty name in a collection stands for a new resource. */
@@ -49,6 +51,9 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
         {values === undefined ? null : <Actions resource={resource} title={title} onDeleted={goBack} />}
       </header>
+      {values !== undefined && isPrincipalType(type) ? (
+        <ObjectTabs path={getResourcePath(resource)} editLink={buildMountLink(type.mount, [type.path, name])} current="edit" />
+      ) : null}
       {values === undefined ? null : <IdentityNotes stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
         {(found) =>
@@ -126,6 +131,7 @@ function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
         <ConfirmButton
           label="Delete"
           question={`Delete ${title}?`}
+ change={{ operation: 'delete', path: getResourcePath(resource) }}
           onConfirm={async () => {
             await request(encodePath(getResourcePath(resource)), { method: 'DELETE' });
             onDeleted();

@@ -1,0 +1,52 @@
+import type {
+  ImpactReport,
+  ImpactRequest,
+  LookupReport,
+  LookupRequest,
+  PathReport,
+  PathRequest,
+  PrincipalReport,
+  PrincipalRequest,
+  TightenReport,
+  TightenRequest,
+  UnusedReport,
+  UnusedRequest,
+} from '@lockstep/contract/access-reports';
+import { asString } from './fields.ts';
+import type { Permissions } from './permissions.ts';
+import type { Requester } from './request.ts';
+
+/** The routes under `sys/access`. */
+export interface ReportRoutes {
+  readonly path: { readonly request: PathRequest; readonly report: PathReport };
+  readonly principal: { readonly request: PrincipalRequest; readonly report: PrincipalReport };
+  readonly lookup: { readonly request: LookupRequest; readonly report: LookupReport };
+  readonly unused: { readonly request: UnusedRequest; readonly report: UnusedReport };
+  readonly tighten: { readonly request: TightenRequest; readonly report: TightenReport };
+  readonly impact: { readonly request: ImpactRequest; readonly report: ImpactReport };
+}
+
+export type ReportName = keyof ReportRoutes;
+
+const postedReports: readonly ReportName[] = ['principal', 'lookup', 'impact'];
+/** A confirmation waits for its report, so a node that hangs must not prevent the change. */
+const reportTimeoutMs = 60_000;
+
+/** Requests a report. The response is not validated, because the server builds it from the same types. */
+export async function readReport<Name extends ReportName>(
+  request: Requester,
+  name: Name,
+  fields: ReportRoutes[Name]['request'],
+  signal?: AbortSignal,
+): Promise<ReportRoutes[Name]['report']> {
+  const query = Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, asString(value)]));
+  const { data } = await request(`sys/access/${name}`, {
+    ...(postedReports.includes(name) ? { method: 'POST', body: fields } : { query }),
+    signal: AbortSignal.any([AbortSignal.timeout(reportTimeoutMs), ...(signal === undefined ? [] : [signal])]),
+  });
+  return data as ReportRoutes[Name]['report'];
+}
+
+export function canReadReport({ can }: Permissions, name: ReportName): boolean {
+  return can(`sys/access/${name}`, postedReports.includes(name) ? 'update' : 'read');
+}

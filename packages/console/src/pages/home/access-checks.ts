@@ -1,0 +1,70 @@
+// The checks on the home page that concern access to secrets.
+import { canReadReport, readReport } from '../../api/access-reports.ts';
+import type { Requester } from '../../api/request.ts';
+import type { Session } from '../../api/session.ts';
+import { formatCount } from '../../components/count.ts';
+import { formatDuration, formatLocalTime } from '../../components/time.tsx';
+import { buildLink } from '../../router.ts';
+import { listDueSecrets, rotationNoticeDays } from '../inventory/rotations.tsx';
+import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
+import type { Check, Finding } from './checks.ts';
+
+/** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
+const unusedReportAgeMsMax = 15 * 60_000;
+
+export const accessChecks: readonly Check[] = [
+  {
+    title: 'Secret rotation',
+    isRootOnly: false,
+    href: buildLink('access', ['rotations']),
+    isAllowed: ({ can }) => can('sys/secret-rotations', 'read'),
+    run: checkRotations,
+  },
+  {
+    title: 'Unused access',
+    isRootOnly: false,
+    href: buildLink('access', ['unused']),
+    isAllowed: (permissions) => canReadReport(permissions, 'unused'),
+    run: (_request, nowMs, session) => checkUnused(session, nowMs),
+  },
+];
+
+async function checkRotations(request: Requester, nowMs: number): Promise<Finding> {
+  const { secrets, isTruncated } = await listDueSecrets(request);
+  const overdueCount = secrets.filter(({ isOverdue }) => isOverdue).length;
+  const counts = `${overdueCount} overdue, ${secrets.length - overdueCount} due within ${rotationNoticeDays} days`;
+  return {
+    needsAttention: secrets.length > 0,
+    isIncomplete: isTruncated,
+    summary: isTruncated ? `At least ${counts}` : secrets.length === 0 ? 'No secret is due' : counts,
+    details: secrets.map(
+      ({ namespace, mount, name, time, isOverdue }) =>
+        `${namespace}${mount}${name} is ${isOverdue ? 'overdue by' : 'due in'} ${formatDuration(Date.parse(time) - nowMs)}`,
+    ),
+  };
+}
+
+async function checkUnused({ request, homeCache }: Session, nowMs: number): Promise<Finding> {
+  let cached = homeCache.get('unused');
+  if (cached === undefined || nowMs - cached.requestedMs > unusedReportAgeMsMax) {
+    // The request outlives the page, so that leaving and returning does not start another one.
+    cached = { requestedMs: nowMs, report: readReport(request, 'unused', { since: `${defaultUnusedDays}d` }) };
+    homeCache.set('unused', cached);
+  }
+  const { unused, missing_policies: missing, evidence, is_restricted: isRestricted } = await cached.report;
+  const pages = unusedKinds.map(([kind, noun]) => ({ ...unused[kind], noun })).filter(({ total }) => total > 0);
+  const total = pages.reduce((sum, page) => sum + page.total, 0);
+  const [start, end] = [evidence.record_start, evidence.period_end].map((time) => formatLocalTime(Date.parse(time)));
+  const isIncomplete = !evidence.is_complete && total > 0;
+  return {
+    needsAttention: missing.total > 0 || pages.some(({ items }) => items.some(({ status }) => status === 'unused')),
+    isIncomplete: isIncomplete || isRestricted,
+    summary: `${formatCount(total, 'object')} without a recorded use in the ${defaultUnusedDays} days to ${end}`,
+    details: [
+      pages.map((page) => formatCount(page.total, page.noun)).join(', '),
+      isIncomplete ? `They may be in use: the period has ${formatCount(evidence.gap_count, 'gap')}, and recording began ${start}` : '',
+      isRestricted ? 'Only the objects that you may see were checked' : '',
+      ...missing.items.map(({ policy, named_by: { kind, name } }) => `${kind} ${name} names the unknown policy ${policy}`),
+    ].filter((detail) => detail !== ''),
+  };
+}

@@ -1,0 +1,142 @@
+import type { ObjectReference, PrincipalReport, ReportedRule } from '@lockstep/contract/access-reports';
+import type { JSX } from 'preact';
+import { listMounts } from '../../api/mounts.ts';
+import { normalizeNamespace } from '../../api/namespace-path.ts';
+import { type Session, useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { capitalize } from '../../forms/schema.ts';
+import { Diagram, formatConditions, listIntermediaries, toDiagramNode } from '../../reports/diagram.tsx';
+import { EvidenceNote } from '../../reports/evidence.tsx';
+import { formatKind, ObjectChain, PathLink } from '../../reports/links.tsx';
+import { type Columns, PagedList, PagedTable } from '../../reports/paged-list.tsx';
+import { recordedUseColumns } from '../../reports/recorded-uses.tsx';
+import { type LoadedReport, useReport } from '../../reports/use-report.ts';
+import { buildLink } from '../../router.ts';
+import { buildMountLink } from '../mounts/mount-list.tsx';
+import { ObjectTabs } from './object-tabs.tsx';
+import { credentialColumns } from '../../reports/credentials.tsx';
+
+/** Page that shows what an entity, group, role, policy or credential can do, has done and holds. */
+export function PrincipalPage({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <QueryResult query={useReport('principal', { name })} resource="the access report">
+      {(loaded) => (
+        <>
+          <Header {...loaded.report} />
+          <Relations {...loaded} />
+          <Activity {...loaded} />
+        </>
+      )}
+    </QueryResult>
+  );
+}
+
+function Header({ principal, logins, is_disabled: isDisabled }: PrincipalReport): JSX.Element {
+  const session = useSession();
+  const [editLink] = useQuery(principal.path, (signal) => findEditLink(session, principal, signal));
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={capitalize(formatKind(principal))} />
+      <header class="title">
+        <h1 class="mono">{principal.name}</h1>
+      </header>
+      {editLink.kind === 'loaded' && editLink.value !== undefined ? (
+        <ObjectTabs path={principal.path} editLink={editLink.value} current="principal" />
+      ) : null}
+      <p class="notes">
+        {isDisabled ? <em class="gone">Disabled</em> : null}
+        {logins.map(({ auth_mount: mount, name }) => (
+          <span key={mount + name}>
+            Logs in at {mount} as <b>{name}</b>
+          </span>
+        ))}
+      </p>
+    </>
+  );
+}
+
+async function findEditLink(session: Session, { kind, name, path, namespace }: ObjectReference, signal: AbortSignal): Promise<string | undefined> {
+  if (normalizeNamespace(namespace) !== session.namespace || !session.permissions.can(path, 'read')) return undefined;
+  if (kind === 'policy') return buildLink('access', ['policy', name]);
+  if (kind === 'entity' || kind === 'group') return buildMountLink('identity', [`${kind}/name`, name]);
+  if (kind !== 'role') return undefined;
+  const mount = (await listMounts(session.request, 'auth', signal)).find((item) => path.startsWith(`${item.path}/`));
+  return mount && buildMountLink(mount.path, [path.slice(mount.path.length + 1, -name.length - 1), name]);
+}
+
+const memberTitles: { readonly [kind: string]: string } = { policy: 'Who has it', group: 'Members', role: 'Who has logged in' };
+
+function renderThrough({ through }: { readonly through: readonly ObjectReference[] }): JSX.Element {
+  return through.length === 0 ? <small>directly</small> : <ObjectChain objects={through} />;
+}
+
+function Relations({ report: { principal }, select }: LoadedReport<PrincipalReport>): JSX.Element {
+  return (
+    <>
+      {principal.kind === 'policy' ? null : (
+        <PagedList title="Policies" source={select(({ policies }) => policies)} empty="No policy was found.">
+          {(assignments) => (
+            <Diagram
+              label={`How ${principal.name} gets each policy`}
+              direction="from-root"
+              chains={assignments.map((assignment) => [
+                { ...toDiagramNode(principal), content: <b>{principal.name}</b> },
+                ...listIntermediaries(principal, assignment).map(toDiagramNode),
+                {
+                  ...toDiagramNode(assignment.policy),
+                  ...(assignment.exists ? {} : { content: assignment.policy.name, warning: 'does not exist' }),
+                },
+              ])}
+            />
+          )}
+        </PagedList>
+      )}
+      <PagedTable
+        title="Groups"
+        source={select(({ groups }) => groups)}
+        columns={{ Group: ({ group }) => <ObjectChain objects={[group]} />, Through: renderThrough }}
+      />
+      <PagedTable
+        title={memberTitles[principal.kind] ?? 'Members'}
+        source={select(({ members }) => members)}
+        empty={principal.kind in memberTitles ? 'Nobody was found.' : undefined}
+        columns={{ Principal: (member) => <ObjectChain objects={[member.principal]} />, Through: renderThrough }}
+      />
+    </>
+  );
+}
+
+function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Element {
+  const { principal } = report;
+  const isPolicy = principal.kind === 'policy';
+  const ruleColumns: Columns<ReportedRule> = {
+    Rule: ({ policy, rule }) => <PathLink namespace={policy.namespace} path={rule} />,
+    Capabilities: ({ capabilities, conditions }) => (
+      <>
+        <span class={capabilities.includes('deny') ? 'gone' : undefined}>{capabilities.join(', ')}</span>
+        <p class="muted">{formatConditions(conditions.filter((condition) => condition !== 'login'))}</p>
+      </>
+    ),
+    Through: (rule) => <ObjectChain objects={[...listIntermediaries(principal, rule), rule.policy]} />,
+  };
+  return (
+    <>
+      <PagedTable
+        title="Holds"
+        source={select(({ holds }) => holds)}
+        empty={isPolicy || principal.kind === 'group' ? undefined : 'No live credential was found.'}
+        columns={credentialColumns}
+      />
+      <PagedTable
+        title={isPolicy ? 'Who used it' : 'Has done'}
+        source={select(({ did }) => did)}
+        empty="No use is recorded in this period."
+        columns={recordedUseColumns}
+      />
+      <EvidenceNote {...report} />
+      <PagedTable title={isPolicy ? 'Grants' : 'Can do'} source={select(({ can }) => can)} columns={ruleColumns} />
+    </>
+  );
+}

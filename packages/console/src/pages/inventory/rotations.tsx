@@ -1,0 +1,74 @@
+import type { JSX } from 'preact';
+import { asObjectArray, asString } from '../../api/fields.ts';
+import { trimSlashes } from '../../api/mounts.ts';
+import { joinNamespace } from '../../api/namespace-path.ts';
+import type { Requester } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { RelativeTime } from '../../components/time.tsx';
+import { NamespacedLink } from '../../reports/links.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { buildLink } from '../../router.ts';
+
+export const rotationNoticeDays = 14;
+
+interface DueSecret {
+  /** Relative to the selected namespace. Like `mount`, it ends with a slash unless it is empty. */
+  readonly namespace: string;
+  readonly mount: string;
+  readonly name: string;
+  readonly time: string;
+  readonly isOverdue: boolean;
+}
+
+/** Page that lists the secrets whose rotation date is near or has passed. */
+export function RotationsPage(): JSX.Element {
+  const session = useSession();
+  const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal));
+  const columns: Columns<DueSecret> = {
+    Secret: ({ namespace, mount, name }) => (
+      <NamespacedLink namespace={joinNamespace(session.namespace, namespace)} href={buildLink('secrets', [trimSlashes(mount), ...name.split('/')])}>
+        <code>{mount + name}</code>
+      </NamespacedLink>
+    ),
+    Due: ({ time, isOverdue }) => (
+      <>
+        <RelativeTime time={time} /> {isOverdue ? <em class="gone">overdue</em> : null}
+      </>
+    ),
+  };
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Secret rotation" />
+      <h1>Secret rotation</h1>
+      <QueryResult query={query} resource="the rotation dates">
+        {({ secrets, isTruncated }) => (
+          <PagedTable
+            title={`Due within ${rotationNoticeDays} days`}
+            source={{ items: secrets, total: secrets.length }}
+            hint={`Write a new version of each secret.${isTruncated ? ' More secrets are due than this list shows.' : ''}`}
+            empty="No secret is due. Set a rotation date on a secret's page."
+            columns={columns}
+          />
+        )}
+      </QueryResult>
+    </>
+  );
+}
+
+export async function listDueSecrets(
+  request: Requester,
+  signal?: AbortSignal,
+): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean }> {
+  const { data } = await request('sys/secret-rotations', { query: { within: `${rotationNoticeDays}d` }, signal });
+  const secrets = asObjectArray(data['secrets']).map((secret) => ({
+    namespace: asString(secret['namespace']),
+    mount: asString(secret['mount']),
+    name: asString(secret['name']),
+    time: asString(secret['next_rotation_time']),
+    isOverdue: secret['overdue'] === true,
+  }));
+  return { secrets, isTruncated: data['truncated'] === true };
+}

@@ -1,0 +1,42 @@
+import type { TightenedRule } from '@lockstep/contract/access-reports';
+import type { JSX } from 'preact';
+import { formatCount } from '../../components/count.ts';
+import { QueryResult } from '../../components/query-result.tsx';
+import { EvidenceNote, PeriodTabs } from '../../reports/evidence.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { useReport } from '../../reports/use-report.ts';
+import { buildLink } from '../../router.ts';
+import { PolicyEditor, PolicyHeader } from '../policy.tsx';
+
+const columns: Columns<TightenedRule> = {
+  Rule: ({ rule }) => <code>{rule}</code>,
+  Proposal: ({ action }) => <span class={action === 'kept' ? undefined : 'caution'}>{action}</span>,
+  Reason: ({ reason }) => reason,
+};
+
+/** Page that proposes a policy without its unused grants. An empty `since` selects the whole record. */
+export function TightenPage({ name, since }: { readonly name: string; readonly since: string }): JSX.Element {
+  const query = useReport('tighten', { policy: name, ...(since === '' ? {} : { since }) });
+  return (
+    <>
+      <PolicyHeader name={name} current="tighten" />
+      <header class="title">
+        <h2>The smallest policy for the recorded uses</h2>
+        <PeriodTabs href={buildLink('access', ['tighten', name])} since={since} />
+      </header>
+      <QueryResult query={query} resource="the tightened policy">
+        {({ report, select }) => (
+          <>
+            <p>
+              The record has {formatCount(report.caller_count, 'caller')} with this policy.{' '}
+              {report.is_changed ? 'Nothing changes until you save the text below.' : 'No grant can be removed.'}
+            </p>
+            <EvidenceNote {...report} />
+            <PagedTable title="Current rules" source={select(({ rules }) => rules)} columns={columns} />
+            {report.is_changed ? <PolicyEditor name={name} proposal={report.policy} /> : null}
+          </>
+        )}
+      </QueryResult>
+    </>
+  );
+}
