@@ -19,6 +19,9 @@ import { PrincipalPage } from './inventory/principal.tsx';
 import { RotationsPage } from './inventory/rotations.tsx';
 import { TightenPage } from './inventory/tighten.tsx';
 import { UnusedPage } from './inventory/unused.tsx';
+import { ContainPage } from './containment/contain.tsx';
+import { ContainmentsPage } from './containment/containments.tsx';
+import { ContainmentPage } from './containment/status.tsx';
 
 /** Renders `#/access` and the pages below it, such as `#/access/policy/NAME` and `#/access/method/MOUNT/…`. */
 export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: HashRoute): JSX.Element {
@@ -28,6 +31,9 @@ export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: Ha
   if (kind === 'principal') return <PrincipalPage key={name} name={name} />;
   if (kind === 'unused') return <UnusedPage since={query.get('since') ?? undefined} />;
   if (kind === 'rotations') return <RotationsPage />;
+  if (kind === 'contain') return <ContainPage key={name} principal={name} />;
+  if (kind === 'containments') return <ContainmentsPage />;
+  if (kind === 'containment') return <ContainmentPage key={name} id={name} />;
   if (kind === 'why') return <ExplainDenialPage id={query.get('id') ?? ''} />;
   if (kind === 'method') return <MountPage key={name} path={`auth/${name}`} parts={rest} />;
   if (kind === 'enable') return <EnableMountPage mountClass="auth" />;

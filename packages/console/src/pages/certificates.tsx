@@ -18,6 +18,7 @@ import { IfAllowed } from '../components/if-allowed.tsx';
 import { ExpiryHistogram, type TimeRange } from './expiry-histogram.tsx';
 import { IssueCertificateDialog } from './issue-certificate.tsx';
 import { IssuersView } from './issuers.tsx';
+import { downloadFile } from '../components/download.ts';
 
 /** Renders `#/certificates/MOUNT` and `#/certificates/MOUNT/issuers`. */
 export function CertificatesPage({ parts }: HashRoute): JSX.Element {
@@ -238,13 +239,7 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
 }
 
 function DownloadButton({ certificate: { pem, names } }: { readonly certificate: Certificate }): JSX.Element {
-  const save = (): void => {
-    const link = document.createElement('a');
-    link.href = URL.createObjectURL(new Blob([pem], { type: 'application/x-pem-file' }));
-    link.download = `${(names[0] ?? 'certificate').replace(/[^\w.-]+/g, '_')}.pem`;
-    link.click();
-    URL.revokeObjectURL(link.href);
-  };
+  const save = (): void => downloadFile(`${names[0] ?? 'certificate'}.pem`, new Blob([pem], { type: 'application/x-pem-file' }));
   return (
     <button type="button" class="quiet" aria-label={`Download ${names[0]}`} onClick={save}>
       Download

@@ -4,6 +4,7 @@ import { sendRequest } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ErrorMessage } from '../components/notices.tsx';
+import { downloadFile } from '../components/download.ts';
 
 const idle = { isSaving: false, errorMessage: '' };
 
@@ -15,11 +16,7 @@ export function SaveSnapshotSection(): JSX.Element {
     setState({ isSaving: true, errorMessage: '' });
     try {
       const response = await sendRequest('sys/storage/raft/snapshot', credentials);
-      const link = document.createElement('a');
-      link.href = URL.createObjectURL(await response.blob());
-      link.download = `lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`;
-      link.click();
-      URL.revokeObjectURL(link.href);
+downloadFile(`lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`, await response.blob());
       setState(idle);
     } catch (error) {
       setState({ isSaving: false, errorMessage: toApiError(error).message });

@@ -8,11 +8,22 @@ import { buildLink } from '../../router.ts';
 import { listDueSecrets, rotationNoticeDays } from '../inventory/rotations.tsx';
 import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
 import type { Check, Finding } from './checks.ts';
+import { callContainment, listContainments } from '../../api/containment.ts';
+import { summarizeStatus } from '../containment/status.tsx';
 
 /** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
 const unusedReportAgeMsMax = 15 * 60_000;
+/** Each containment's status is a request of its own. */
+const checkedContainmentsMax = 10;
 
 export const accessChecks: readonly Check[] = [
+  {
+    title: 'Containments',
+    isRootOnly: false,
+    href: buildLink('access', ['containments']),
+    isAllowed: ({ can }) => can('sys/containment', 'sudo'),
+    run: checkContainments,
+  },
   {
     title: 'Secret rotation',
     isRootOnly: false,
@@ -28,6 +39,25 @@ export const accessChecks: readonly Check[] = [
     run: (_request, nowMs, session) => checkUnused(session, nowMs),
   },
 ];
+
+async function checkContainments(request: Requester): Promise<Finding> {
+  const blocked = (await listContainments(request))
+    .filter(({ state }) => state !== 'released')
+    .toSorted((a, b) => Number(b.state === 'ending') - Number(a.state === 'ending'));
+  const details: string[] = [];
+  for (const { id, name } of blocked.slice(0, checkedContainmentsMax)) {
+    const { data } = await callContainment(request, 'status', { principal: id, limit: 1 });
+    if (!data.is_resolved) details.push(`${name}: ${summarizeStatus(data)}`);
+  }
+  const uncheckedCount = blocked.length - checkedContainmentsMax;
+  const summary = details.length === 0 ? 'None is open' : formatCount(details.length, 'open containment');
+  return {
+    needsAttention: details.length > 0,
+    isIncomplete: uncheckedCount > 0,
+    summary: uncheckedCount > 0 ? `${summary} among the latest; ${uncheckedCount} more not checked` : summary,
+    details,
+  };
+}
 
 async function checkRotations(request: Requester, nowMs: number): Promise<Finding> {
   const { secrets, isTruncated } = await listDueSecrets(request);

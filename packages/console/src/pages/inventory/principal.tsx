@@ -17,6 +17,7 @@ import { buildLink } from '../../router.ts';
 import { buildMountLink } from '../mounts/mount-list.tsx';
 import { ObjectTabs } from './object-tabs.tsx';
 import { credentialColumns } from '../../reports/credentials.tsx';
+import { ContainmentAction } from '../containment/containments.tsx';
 
 /** Page that shows what an entity, group, role, policy or credential can do, has done and holds. */
 export function PrincipalPage({ name }: { readonly name: string }): JSX.Element {
@@ -41,6 +42,7 @@ function Header({ principal, logins, is_disabled: isDisabled }: PrincipalReport)
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={capitalize(formatKind(principal))} />
       <header class="title">
         <h1 class="mono">{principal.name}</h1>
+<ContainmentAction {...principal} />
       </header>
       {editLink.kind === 'loaded' && editLink.value !== undefined ? (
         <ObjectTabs path={principal.path} editLink={editLink.value} current="principal" />

@@ -1,0 +1,72 @@
+// Calls the routes under `sys/containment`. Responses are not validated, because the server builds them from the same types.
+import type {
+  Containment,
+  ContainmentList,
+  ContainmentPreview,
+  ContainmentSelector,
+  ContainmentStatus,
+  ContainRequest,
+  ContainResponse,
+  DismissRequest,
+  DismissResponse,
+  ReleaseRequest,
+  RotateResponse,
+  StatusRequest,
+} from '@lockstep/contract/containment-reports';
+import type { Requester } from './request.ts';
+
+interface Routes {
+  readonly contain: { readonly request: ContainRequest; readonly response: ContainResponse };
+  readonly status: { readonly request: StatusRequest; readonly response: ContainmentStatus };
+  readonly dismiss: { readonly request: DismissRequest; readonly response: DismissResponse };
+  readonly rotate: { readonly request: ContainmentSelector; readonly response: RotateResponse };
+  readonly release: { readonly request: ReleaseRequest; readonly response: ContainResponse };
+}
+
+/** The largest page that the server returns. */
+const itemsPerRequestMax = 1_000;
+
+export async function callContainment<Name extends keyof Routes>(
+  request: Requester,
+  name: Name,
+  body: Routes[Name]['request'],
+): Promise<{ readonly data: Routes[Name]['response']; readonly warnings: readonly string[] }> {
+  const { data, warnings } = await request(`sys/containment/${name}`, { method: 'POST', body });
+  return { data: data as Routes[Name]['response'], warnings };
+}
+
+export async function previewContainment(request: Requester, body: ContainRequest): Promise<ContainmentPreview> {
+  const { data } = await request('sys/containment/contain', { method: 'POST', body: { ...body, dry_run: true } });
+  return data as ContainmentPreview;
+}
+
+/** Lists the namespace's containments, the latest first. */
+export async function listContainments(request: Requester, signal?: AbortSignal): Promise<readonly Containment[]> {
+  const all: Containment[] = [];
+  let after: string | undefined;
+  while (after !== '') {
+    const query = { after, limit: itemsPerRequestMax };
+    const page = (await request('sys/containment', { query, signal })).data as ContainmentList;
+    all.push(...page.containments);
+    after = page.next;
+  }
+  return all.sort((a, b) => Date.parse(b.contained_time) - Date.parse(a.contained_time));
+}
+
+export async function readStatusPage(request: Requester, principal: string, offset: number): Promise<ContainmentStatus> {
+  return (await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax })).data;
+}
+
+const pagedLists = ['valid_elsewhere', 'replace', 'review', 'dismissed'] as const;
+
+/** Reads a containment's status with all pages of its lists. */
+export async function readWholeStatus(request: Requester, principal: string): Promise<ContainmentStatus> {
+  let status = await readStatusPage(request, principal, 0);
+  const longest = Math.max(...pagedLists.map((list) => status[list].total));
+  for (let offset = itemsPerRequestMax; offset < longest; offset += itemsPerRequestMax) {
+    const page = await readStatusPage(request, principal, offset);
+    for (const list of pagedLists)
+      status = { ...status, [list]: { ...status[list], items: [...status[list].items, ...page[list].items] } };
+  }
+  return status;
+}

@@ -1,0 +1,134 @@
+import type { ContainmentPreview, ContainRequest } from '@lockstep/contract/containment-reports';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { callContainment, previewContainment } from '../../api/containment.ts';
+import { useSession } from '../../api/session.ts';
+import { ConfirmDialog } from '../../components/confirm-button.tsx';
+import { formatCount } from '../../components/count.ts';
+import { ActionForm, Dialog, SelectField, TextField } from '../../components/forms.tsx';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { Warnings } from '../../components/response-fields.tsx';
+import { buildLink, navigate } from '../../router.ts';
+import { containmentBreadcrumbs } from './containments.tsx';
+import { CredentialTable, formatCredentialCounts, Limits, RemainingLists } from './lists.tsx';
+
+const situations = [
+  { value: 'theft', label: 'Stolen or leaked: end everything that derives from it' },
+  { value: 'offboard', label: 'Offboarding: spare the secret IDs, orphan tokens and certificates that it issued' },
+  { value: 'since', label: 'Compromised at a known time: spare those that it issued earlier' },
+];
+
+interface DryRun {
+  readonly body: ContainRequest;
+  readonly preview: ContainmentPreview;
+}
+
+/** Page that contains a principal after a dry run. What the user enters may be a token, and never reaches the URL. */
+export function ContainPage({ principal }: { readonly principal: string }): JSX.Element {
+  const { request } = useSession();
+  const [situation, setSituation] = useState('theft');
+  // A dry run is shown only for the input that it evaluated.
+  const [editCount, setEditCount] = useState(0);
+  const [dryRun, setDryRun] = useState<DryRun & { readonly editCount: number }>();
+  const onInput = (): void => setEditCount((count) => count + 1);
+  return (
+    <>
+      <Breadcrumbs links={containmentBreadcrumbs} current="New" />
+      <h1>Contain or offboard</h1>
+      <div class="generated">
+        <ActionForm
+          submitLabel="Dry run"
+          onSubmit={async (field) => {
+            const since = situation === 'theft' ? {} : { since: situation === 'offboard' ? '0s' : field('since').trim() };
+            const body = { principal: field('principal').trim(), reason: field('reason').trim(), ...since };
+            setDryRun({ body, editCount, preview: await previewContainment(request, body) });
+          }}
+        >
+          <TextField
+            name="principal"
+            label="Principal or credential"
+            value={principal}
+            hint="An entity, login name, SPIFFE ID, token, accessor, database user or serial number"
+            onInput={onInput}
+            isMono
+            required
+          />
+          <SelectField name="situation" label="Situation" value={situation} choices={situations} onChange={(value) => (setSituation(value), onInput())} />
+          {situation === 'since' ? (
+            <TextField name="since" label="Time since the compromise" hint="For example, 7d. Do not use this for a stolen host, whose files hold older keys" onInput={onInput} required />
+          ) : null}
+          <TextField name="reason" label="Reason" hint="Kept in the incident record" onInput={onInput} />
+        </ActionForm>
+      </div>
+      {dryRun?.editCount === editCount ? <Preview {...dryRun} /> : null}
+    </>
+  );
+}
+
+function Preview({ body, preview }: DryRun): JSX.Element {
+  const { kind, name, entity_id: entityId, entity_name: entityName } = preview.principal;
+  const sparesHolder = entityId !== '' && ['token', 'secret-id', 'certificate'].includes(kind);
+  return (
+    <>
+      <section class="panel path" aria-label="Dry run">
+        <h2>Dry run for <span class="mono">{name}</span></h2>
+        <p role="status">Nothing has changed yet. {describeEffect(preview)}</p>
+        {sparesHolder ? (
+          <p>
+            Its holder keeps its other credentials. <a href={buildLink('access', ['contain', entityId])}>Contain {entityName} instead</a>
+          </p>
+        ) : null}
+        <ContainButton body={body} preview={preview} />
+      </section>
+      <Limits lists={preview} />
+      <CredentialTable title="Would end" list={preview.ending} />
+      <CredentialTable title="Spared" list={preview.spared} />
+      <RemainingLists lists={preview} />
+    </>
+  );
+}
+
+function describeEffect({ ending, spared, handed_over_count: sharedCount, blocks_caller: blocksCaller }: ContainmentPreview): string {
+  return [
+    `Containment blocks the principal on every node, and revokes ${formatCredentialCounts(ending.counts)}.`,
+    ...(sharedCount > 0 ? [`That includes ${formatCount(sharedCount, 'credential')} that others may be using.`] : []),
+    ...(spared.total > 0 ? [`It spares ${formatCredentialCounts(spared.counts)}.`] : []),
+    ...(blocksCaller ? ['It also blocks your own login, so another administrator must continue.'] : []),
+  ].join(' ');
+}
+
+function ContainButton({ body, preview }: DryRun): JSX.Element {
+  const { request } = useSession();
+  const [isOpen, setOpen] = useState(false);
+  const [result, setResult] = useState<{ readonly link: string; readonly warnings: readonly string[] }>();
+  const label = body.since === '0s' ? 'Offboard' : 'Contain';
+  const confirmation = preview.blocks_caller ? 'block my login' : preview.handed_over_count > 0 ? 'revoke all' : undefined;
+  const contain = async (): Promise<void> => {
+    const { data, warnings } = await callContainment(request, 'contain', { ...body, force: preview.blocks_caller });
+    const link = buildLink('access', ['containment', data.containment.id]);
+    if (warnings.length === 0) navigate(link);
+    else setResult({ link, warnings });
+  };
+  return (
+    <div>
+      <button type="button" class="danger" onClick={() => setOpen(true)}>{label}</button>
+      {isOpen ? (
+        <ConfirmDialog
+          label={label}
+          question={`${label} ${preview.principal.name}?`}
+          {...(confirmation && { confirmation })}
+          onConfirm={contain}
+          onClose={() => setOpen(false)}
+        >
+          {describeEffect(preview)} A release does not restore revoked credentials.
+        </ConfirmDialog>
+      ) : null}
+      {result === undefined ? null : (
+        <Dialog title="Contained, with a warning" onClose={() => navigate(result.link)}>
+          <Warnings warnings={result.warnings} />
+          <a href={result.link}>See what remains</a>
+        </Dialog>
+      )}
+    </div>
+  );
+}

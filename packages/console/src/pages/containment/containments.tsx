@@ -1,0 +1,83 @@
+import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { Containment } from '@lockstep/contract/containment-reports';
+import type { JSX } from 'preact';
+import { listContainments } from '../../api/containment.ts';
+import { normalizeNamespace } from '../../api/namespace-path.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { IfAllowed } from '../../components/if-allowed.tsx';
+import { Breadcrumbs, type Link } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { RelativeTime } from '../../components/time.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { buildLink } from '../../router.ts';
+
+export const containmentBreadcrumbs: readonly Link[] = [
+  { name: 'Access', href: buildLink('access') },
+  { name: 'Containments', href: buildLink('access', ['containments']) },
+];
+
+const stateTexts = { ending: 'Blocked; revoking credentials', contained: 'Blocked', released: 'Released' };
+
+const columns: Columns<Containment> = {
+  Principal: ({ id, name, reason }) => (
+    <>
+      <a class="mono" href={buildLink('access', ['containment', id])}>{name}</a>
+      <p class="muted">{reason}</p>
+    </>
+  ),
+  State: ({ state }) => stateTexts[state],
+  Contained: ({ contained_time: time, contained_by: author }) => (
+    <>
+      <RelativeTime time={time} /> <small>by {author}</small>
+    </>
+  ),
+};
+
+export function ContainmentsPage(): JSX.Element {
+  const { request } = useSession();
+  const [query] = useQuery('containments', (signal) => listContainments(request, signal));
+  return (
+    <>
+      <Breadcrumbs links={containmentBreadcrumbs.slice(0, 1)} current="Containments" />
+      <header class="title">
+        <h1>Containments</h1>
+        <ContainLink principal="" />
+      </header>
+      <QueryResult query={query} resource="the containments">
+        {(items) => (
+          <PagedTable
+            title="In this namespace"
+            hint="Open a containment to see what remains."
+            empty="No principal has been contained."
+            source={{ items, total: items.length }}
+            columns={columns}
+          />
+        )}
+      </QueryResult>
+    </>
+  );
+}
+
+function ContainLink({ principal }: { readonly principal: string }): JSX.Element {
+  return (
+    <IfAllowed path="sys/containment/contain" to="sudo">
+      <a class="button" href={buildLink('access', ['contain', principal])}>Contain or offboard</a>
+    </IfAllowed>
+  );
+}
+
+/** Links from a principal's page to its containment, or to the form that starts one. */
+export function ContainmentAction({ kind, path, namespace }: ObjectReference): JSX.Element | null {
+  const session = useSession();
+  const isLocal = normalizeNamespace(namespace) === session.namespace;
+  const isContainable = kind === 'entity' || kind === 'token' || kind === 'secret-id';
+  const isListed = isLocal && (isContainable || kind === 'role') && session.permissions.can('sys/containment', 'sudo');
+  const [query] = useQuery(path, async (signal) => (isListed ? await listContainments(session.request, signal) : []));
+  if (query.kind === 'loading') return null;
+  const found = query.kind === 'loaded' ? query.value.find(({ state, paths }) => state !== 'released' && paths.includes(path)) : undefined;
+  if (found !== undefined)
+    return <a class="gone" href={buildLink('access', ['containment', found.id])}>Contained: see what remains</a>;
+  // The path ends with an entity's ID or an accessor.
+  return isLocal && isContainable ? <ContainLink principal={path.slice(path.lastIndexOf('/') + 1)} /> : null;
+}
