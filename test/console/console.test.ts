@@ -112,6 +112,7 @@ describe('secrets', () => {
     await versions.nth(1).getByRole('button', { name: 'Compare' }).click();
     await page.getByRole('row', { name: /key .* changed/ }).waitFor();
     await versions.first().getByRole('button', { name: 'Delete' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
     await page.getByText('Version 5 is deleted').waitFor();
     await versions.first().getByRole('button', { name: 'Undelete' }).click();
     await page.getByRole('button', { name: 'Show key' }).waitFor();

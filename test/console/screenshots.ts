@@ -9,6 +9,7 @@ import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
+import { seedAccess } from './seed-access.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
 
 interface Shot {
@@ -32,6 +33,8 @@ const documentedShots: readonly Shot[] = [
   { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
   { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },
   { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
+  { name: 'readers', hash: '#/access/path/secret%2Fpayments%2Fstripe', ready: 'Who can' },
+  { name: 'containment', hash: '#/access/contain/web-2', ready: 'Situation', prepare: contain },
   { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
   { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable', prepare: generateLoad },
 ];
@@ -51,6 +54,10 @@ const otherShots: readonly Shot[] = [
   { name: 'connection', hash: '#/engines/database/config/postgresql', ready: 'More settings' },
   { name: 'methods', hash: '#/access', ready: 'Employee logins' },
   { name: 'user', hash: '#/access/method/userpass/users/ada', ready: 'More settings' },
+  { name: 'person', hash: '#/access/principal/identity%2Fentity%2Fname%2Fgrace', ready: 'Has done' },
+  { name: 'impact', hash: '#/access/policy/payments', ready: 'archive', prepare: (page) => click(page, 'Delete') },
+  { name: 'tighten', hash: '#/access/tighten/payments', ready: 'Current rules' },
+  { name: 'unused', hash: '#/access/unused', ready: 'Login roles' },
   { name: 'explain', hash: '#/access/why', ready: 'ID from the error' },
   { name: 'identity', hash: '#/identity', ready: 'Mia' },
   { name: 'group', hash: '#/identity/group%2Fname/', ready: 'Member entity IDs', prepare: pickMembers },
@@ -95,6 +102,7 @@ try {
   await enableDatabaseEngine(cluster, database);
   mkdirSync(folder, { recursive: true });
   await seedAdministration(cluster);
+  await seedAccess(await cluster.waitForLeader());
   await takeScreenshots(browser);
 } finally {
   await browser.close();
@@ -149,6 +157,14 @@ async function capture(page: Page, name: string): Promise<void> {
 async function getCredentials(page: Page): Promise<void> {
   await click(page, 'Get credentials');
   await page.getByText('database/creds/app/').first().waitFor();
+}
+
+async function contain(page: Page): Promise<void> {
+  await page.getByLabel('Reason').fill('Stolen disk');
+  await click(page, 'Dry run');
+  await click(page, 'Contain');
+  await page.getByRole('dialog').getByRole('button', { name: 'Contain' }).click();
+  await page.getByText(/^Revoked:/).waitFor();
 }
 
 async function showClusterFile(page: Page): Promise<void> {

@@ -243,11 +243,11 @@ function UserCell({ request }: { readonly request: JsonObject }): JSX.Element {
   const field = (name: string): string => asString(request[name]);
   return (
     <td class="user" title={field('display_name')}>
-      <PrincipalLink
+      <PrincipalLink namespace={field('namespace')}
         path={getEntityPath(field('entity_id')) || field('accessor')}
         name={field('spiffe_id') || field('user') || field('display_name') || 'unauthenticated'}
       />
-      {field('host') === '' ? null : <> on <PrincipalLink path={`identity/entity/name/${field('host')}`} name={field('host')} /></>}
+      {field('host') === '' ? null : <> on <PrincipalLink namespace={field('namespace')} path={`identity/entity/name/${field('host')}`} name={field('host')} /></>}
       {field('role') === '' ? null : <small> role {field('role')}</small>}
     </td>
   );

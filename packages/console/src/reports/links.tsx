@@ -42,13 +42,15 @@ interface PrincipalLinkProps {
   /** Any name that `sys/access/principal` accepts, except a credential. If it is empty, the link is plain text. */
   readonly path: string;
   readonly name: string;
+  /** Replaces an entity's generated name. */
+  readonly login_name?: string;
 }
 
-export function PrincipalLink({ namespace, path, name }: PrincipalLinkProps): JSX.Element {
+export function PrincipalLink({ namespace, path, name, login_name: loginName }: PrincipalLinkProps): JSX.Element {
   const isLinked = canReadReport(useSession().permissions, 'principal') && path !== '';
   return (
     <NamespacedLink namespace={namespace} href={isLinked ? buildPrincipalLink(path) : undefined}>
-      {name}
+      {loginName ?? name}
     </NamespacedLink>
   );
 }
@@ -63,7 +65,7 @@ export function getEntityPath(id: string): string {
 }
 
 /** Link to the report on a path, or on the folder that `FOLDER/*` covers. Unlike a secret's page, it reads no secret. */
-export function PathLink({ namespace, path }: Omit<PrincipalLinkProps, 'name'>): JSX.Element {
+export function PathLink({ namespace, path }: Pick<PrincipalLinkProps, 'namespace' | 'path'>): JSX.Element {
   const target = path.replace(/\/\*$/, '/');
   const isLinked = canReadReport(useSession().permissions, 'path') && !/\*$|(^|\/)\+(\/|$)|\{\{/.test(target);
   return (

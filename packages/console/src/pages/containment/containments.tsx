@@ -68,7 +68,7 @@ function ContainLink({ principal }: { readonly principal: string }): JSX.Element
 }
 
 /** Links from a principal's page to its containment, or to the form that starts one. */
-export function ContainmentAction({ kind, path, namespace }: ObjectReference): JSX.Element | null {
+export function ContainmentAction({ kind, name, path, namespace }: ObjectReference): JSX.Element | null {
   const session = useSession();
   const isLocal = normalizeNamespace(namespace) === session.namespace;
   const isContainable = kind === 'entity' || kind === 'token' || kind === 'secret-id';
@@ -78,6 +78,7 @@ export function ContainmentAction({ kind, path, namespace }: ObjectReference): J
   const found = query.kind === 'loaded' ? query.value.find(({ state, paths }) => state !== 'released' && paths.includes(path)) : undefined;
   if (found !== undefined)
     return <a class="gone" href={buildLink('access', ['containment', found.id])}>Contained: see what remains</a>;
-  // The path ends with an entity's ID or an accessor.
-  return isLocal && isContainable ? <ContainLink principal={path.slice(path.lastIndexOf('/') + 1)} /> : null;
+  // A credential's path ends with its accessor.
+  const principal = kind === 'entity' ? `entity:${name}` : path.slice(path.lastIndexOf('/') + 1);
+  return isLocal && isContainable ? <ContainLink principal={principal} /> : null;
 }

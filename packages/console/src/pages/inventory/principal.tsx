@@ -1,15 +1,16 @@
 import type { ObjectReference, PrincipalReport, ReportedRule } from '@lockstep/contract/access-reports';
 import type { JSX } from 'preact';
 import { listMounts } from '../../api/mounts.ts';
-import { normalizeNamespace } from '../../api/namespace-path.ts';
+import { listAncestors, normalizeNamespace } from '../../api/namespace-path.ts';
 import { type Session, useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
+import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { capitalize } from '../../forms/schema.ts';
 import { Diagram, formatConditions, listIntermediaries, toDiagramNode } from '../../reports/diagram.tsx';
 import { EvidenceNote } from '../../reports/evidence.tsx';
-import { formatKind, ObjectChain, PathLink } from '../../reports/links.tsx';
+import { formatKind, ObjectChain, PathLink, PrincipalLink } from '../../reports/links.tsx';
 import { type Columns, PagedList, PagedTable } from '../../reports/paged-list.tsx';
 import { recordedUseColumns } from '../../reports/recorded-uses.tsx';
 import { type LoadedReport, useReport } from '../../reports/use-report.ts';
@@ -21,8 +22,18 @@ import { ContainmentAction } from '../containment/containments.tsx';
 
 /** Page that shows what an entity, group, role, policy or credential can do, has done and holds. */
 export function PrincipalPage({ name }: { readonly name: string }): JSX.Element {
+  const { namespace, tokenNamespace } = useSession();
+  const query = useReport('principal', { name });
+  // An audit entry names the namespace of the request, and its caller may belong to an ancestor.
+  const parent = listAncestors(namespace, tokenNamespace).at(-1);
+  if (query.kind === 'failed' && query.error.status === 404 && parent !== undefined)
+    return (
+      <EmptyState title="This namespace has no such principal">
+        <PrincipalLink namespace={parent} path={name} name="Look it up" />
+      </EmptyState>
+    );
   return (
-    <QueryResult query={useReport('principal', { name })} resource="the access report">
+    <QueryResult query={query} resource="the access report">
       {(loaded) => (
         <>
           <Header {...loaded.report} />
@@ -41,7 +52,7 @@ function Header({ principal, logins, is_disabled: isDisabled }: PrincipalReport)
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={capitalize(formatKind(principal))} />
       <header class="title">
-        <h1 class="mono">{principal.name}</h1>
+        <h1 class="mono">{principal.login_name ?? principal.name}</h1>
 <ContainmentAction {...principal} />
       </header>
       {editLink.kind === 'loaded' && editLink.value !== undefined ? (
@@ -81,10 +92,10 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
         <PagedList title="Policies" source={select(({ policies }) => policies)} empty="No policy was found.">
           {(assignments) => (
             <Diagram
-              label={`How ${principal.name} gets each policy`}
+              label={`How ${principal.login_name ?? principal.name} gets each policy`}
               direction="from-root"
               chains={assignments.map((assignment) => [
-                { ...toDiagramNode(principal), content: <b>{principal.name}</b> },
+                { ...toDiagramNode(principal), content: <b>{principal.login_name ?? principal.name}</b> },
                 ...listIntermediaries(principal, assignment).map(toDiagramNode),
                 {
                   ...toDiagramNode(assignment.policy),
