@@ -33,7 +33,10 @@ beforeAll(async () => {
   const started = await startDevPostgresql(nextBasePort());
   if ('missing' in started) throw new Error(started.missing);
   database = started;
-  await enableDatabaseEngine({ caFile: node.caFile, rootToken: node.rootToken, waitForLeader: async () => node }, database);
+  await enableDatabaseEngine(
+    { caFile: node.caFile, rootToken: node.rootToken, waitForLeader: async () => node },
+    database,
+  );
   await write('sys/mounts/secret', { type: 'kv-v2' });
   ({ tokens } = await seedAccess(node));
   const { body } = await node.call('GET', 'database/creds/app', { token: tokens['web-2'] });
@@ -46,7 +49,11 @@ afterAll(async () => {
 });
 
 /** Runs a test in a new browser profile. `urls` collects the page's requests. */
-function browserTest(name: string, test: (page: Page, urls: string[]) => Promise<void>, getToken = () => node.rootToken): void {
+function browserTest(
+  name: string,
+  test: (page: Page, urls: string[]) => Promise<void>,
+  getToken = () => node.rootToken,
+): void {
   it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     const { page, errors } = await openSeparateConsolePage(browser, node.http);
@@ -60,7 +67,8 @@ function browserTest(name: string, test: (page: Page, urls: string[]) => Promise
 }
 
 const open = (page: Page, hash: string) => page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
-const follow = (within: Page | Locator, name: string) => within.getByRole('link', { name, exact: true }).first().click();
+const follow = (within: Page | Locator, name: string) =>
+  within.getByRole('link', { name, exact: true }).first().click();
 const press = (within: Page | Locator, name: string) => within.getByRole('button', { name, exact: true }).click();
 const getRegion = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
 const waitForTitle = (page: Page, name: string) => page.getByRole('heading', { level: 1, name }).waitFor();
@@ -78,11 +86,12 @@ describe('the access reports', () => {
     const outdated = await getRegion(page, 'Who has not read version 2').innerText();
     expect(outdated).toContain(`${workload} on web-2`);
     expect(outdated).not.toContain('web-1');
-    expect(await page.getByRole('note', { name: 'Evidence' }).innerText()).toMatch(/recorded from .* without gaps/);
+    expect(await page.getByRole('note', { name: 'Evidence' }).innerText()).toMatch(/recorded in .* without gaps/);
     await follow(getRegion(page, 'Who did'), workload);
     const holds = await getRegion(page, 'Holds').innerText();
     expect(holds).toContain(databaseUser);
-    for (const token of [tokens['web-1'], tokens['web-2']]) expect(holds).toContain((await write('auth/token/lookup', { token }))['accessor']);
+    for (const token of [tokens['web-1'], tokens['web-2']])
+      expect(holds).toContain((await write('auth/token/lookup', { token }))['accessor']);
     await follow(getRegion(page, 'Has done'), 'secret/payments/stripe');
     await follow(page, 'Open the secret');
     await page.getByRole('button', { name: 'Show key' }).waitFor();
@@ -136,12 +145,16 @@ describe('the access reports', () => {
     expect(page.url()).toContain('?namespace=shop#');
   });
 
-  browserTest('are neither requested nor shown without permission', async (page, urls) => {
-    await open(page, '#/secrets/secret/payments/stripe');
-    await page.getByRole('button', { name: 'Show key' }).waitFor();
-    expect(await page.locator('main').innerText()).not.toMatch(/Who|readers|access/);
-    expect(urls.filter((url) => /sys\/(access|containment|secret-rotations)/.test(url))).toEqual([]);
-  }, () => tokens.linus);
+  browserTest(
+    'are neither requested nor shown without permission',
+    async (page, urls) => {
+      await open(page, '#/secrets/secret/payments/stripe');
+      await page.getByRole('button', { name: 'Show key' }).waitFor();
+      expect(await page.locator('main').innerText()).not.toMatch(/Who|readers|access/);
+      expect(urls.filter((url) => /sys\/(access|containment|secret-rotations)/.test(url))).toEqual([]);
+    },
+    () => tokens.linus,
+  );
 });
 
 describe('the home page', () => {

@@ -38,7 +38,9 @@ export async function seedAccess(node: TestNode): Promise<SeededAccess> {
     return { id, token: asString(auth['client_token']) };
   };
   const startWorkload = async (host: Caller): Promise<string> => {
-    const svid = await send((await enroll(host, 'hosts')).token, 'spiffe/role/payments/mintjwt', { audience: 'lockstep' });
+    const svid = await send((await enroll(host, 'hosts')).token, 'spiffe/role/payments/mintjwt', {
+      audience: 'lockstep',
+    });
     return asString((await send('', 'auth/spiffe/login', { jwt: svid['token'] }))['client_token']);
   };
   for (const [name, policy] of Object.entries(policies)) await write(`sys/policies/acl/${name}`, { policy });
@@ -47,13 +49,28 @@ export async function seedAccess(node: TestNode): Promise<SeededAccess> {
   await write('sys/mounts/spiffe', { type: 'spiffe' });
   await write('spiffe/config', { trust_domain: 'example.org' });
   await write('spiffe/role/payments', { template: '/payments', ttl: '1h' });
-  await write('auth/spiffe/config', { trust_domain: 'example.org', profile: 'local', mount: 'spiffe', audience: 'lockstep' });
+  await write('auth/spiffe/config', {
+    trust_domain: 'example.org',
+    profile: 'local',
+    mount: 'spiffe',
+    audience: 'lockstep',
+  });
   await write('auth/spiffe/role/payments', { workload_id_patterns: 'payments', token_policies: 'payments' });
   await write('auth/approle/role/reports', { token_policies: 'paymnets' });
   const [grace, linus] = [await enroll('grace'), await enroll('linus')];
   const team = await write('identity/group', { name: 'treasury', member_entity_ids: [grace.id] });
-  await write('identity/group', { name: 'accounting', policies: ['finance'], member_entity_ids: [linus.id], member_group_ids: [team['id']] });
-  const tokens = { grace: grace.token, linus: linus.token, 'web-1': await startWorkload('web-1'), 'web-2': await startWorkload('web-2') };
+  await write('identity/group', {
+    name: 'accounting',
+    policies: ['finance'],
+    member_entity_ids: [linus.id],
+    member_group_ids: [team['id']],
+  });
+  const tokens = {
+    grace: grace.token,
+    linus: linus.token,
+    'web-1': await startWorkload('web-1'),
+    'web-2': await startWorkload('web-2'),
+  };
   const secret = 'secret/data/payments/stripe';
   await send(tokens.linus, secret, { data: { key: 'made-up-1' } });
   for (const host of ['web-1', 'web-2'] as const) await send(tokens[host], secret);

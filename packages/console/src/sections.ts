@@ -99,7 +99,9 @@ export const sections: readonly Section[] = [
     // The default policy allows reads and updates below `auth/token/`.
     isOffered: ({ canBelow }) =>
       canBelow('auth/', 'create', 'delete', 'list') ||
-      ['sys/auth/', 'sys/policies/', 'sys/access/', 'sys/containment/'].some((folder) => canBelow(folder, 'read', 'update', 'list')),
+      ['sys/auth/', 'sys/policies/', 'sys/access/', 'sys/containment/'].some((folder) =>
+        canBelow(folder, 'read', 'update', 'list'),
+      ),
   },
   {
     section: 'identity',

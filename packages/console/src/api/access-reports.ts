@@ -48,5 +48,6 @@ export async function readReport<Name extends ReportName>(
 }
 
 export function canReadReport({ can }: Permissions, name: ReportName): boolean {
+  if (name === 'tighten') return can('sys/access/tighten', 'sudo');
   return can(`sys/access/${name}`, postedReports.includes(name) ? 'update' : 'read');
 }

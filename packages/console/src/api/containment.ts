@@ -53,7 +53,11 @@ export async function listContainments(request: Requester, signal?: AbortSignal)
   return all.sort((a, b) => Date.parse(b.contained_time) - Date.parse(a.contained_time));
 }
 
-export async function readStatusPage(request: Requester, principal: string, offset: number): Promise<ContainmentStatus> {
+export async function readStatusPage(
+  request: Requester,
+  principal: string,
+  offset: number,
+): Promise<ContainmentStatus> {
   return (await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax })).data;
 }
 

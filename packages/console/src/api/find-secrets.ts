@@ -60,9 +60,10 @@ export async function findSecrets(
         else if (note !== undefined) add(mount, path, note);
       }
       if (!isComplete && unlisted.push(`${mount.path}/${folder}`) <= triedFoldersMax) {
-for (const spelling of spellings) {
-const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
-        if (await isReadable(session, mount, name, signal)) add(mount, name);}
+        for (const spelling of spellings) {
+          const name = folder + removePrefix(removePrefix(spelling, `${mount.path}/`), folder);
+          if (await isReadable(session, mount, name, signal)) add(mount, name);
+        }
       }
       signal.throwIfAborted();
       onProgress({ found: [...found.values()], scanned, unlisted: [...unlisted] });

@@ -56,7 +56,15 @@ export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: Ha
 function ReportLinks(): JSX.Element {
   const { permissions, mounts } = useSession();
   const allowed = accessChecks.filter(({ isAllowed }) => isAllowed(permissions, mounts));
-  return <p class="notes">{allowed.map(({ title, href }) => <a key={href} href={href}>{title}</a>)}</p>;
+  return (
+    <p class="notes">
+      {allowed.map(({ title, href }) => (
+        <a key={href} href={href}>
+          {title}
+        </a>
+      ))}
+    </p>
+  );
 }
 
 /** Form that checks the capabilities on a path for the current token or a token accessor. */

@@ -163,9 +163,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
           <table>
             <thead>
               <tr>
-                <th>Time</th>
-                <th>Node</th>
-                <th>Address</th>
+                <th>Time and node</th>
                 <th>User</th>
                 <th>Operation</th>
                 <th>Path</th>
@@ -221,9 +219,7 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
     <tr>
       <td class="timestamp" title={`${asString(request['time'])}, request ${asString(request['request_id'])}`}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
-      </td>
-      <td class="node-name">{asString(request['node'])}</td>
-      <td class="mono">{asString(request['remote_address'])}</td>
+<p class="muted">{asString(request['node'])}</p></td>
       <UserCell request={request} />
       <td>{asString(request['operation'])}</td>
       <td class="mono path">
@@ -243,12 +239,23 @@ function UserCell({ request }: { readonly request: JsonObject }): JSX.Element {
   const field = (name: string): string => asString(request[name]);
   return (
     <td class="user" title={field('display_name')}>
-      <PrincipalLink namespace={field('namespace')}
+      <PrincipalLink
+        namespace={field('namespace')}
         path={getEntityPath(field('entity_id')) || field('accessor')}
         name={field('spiffe_id') || field('user') || field('display_name') || 'unauthenticated'}
       />
-      {field('host') === '' ? null : <> on <PrincipalLink namespace={field('namespace')} path={`identity/entity/name/${field('host')}`} name={field('host')} /></>}
-      {field('role') === '' ? null : <small> role {field('role')}</small>}
+      {field('host') === '' ? null : (
+        <>
+          {' '}
+          on{' '}
+          <PrincipalLink
+            namespace={field('namespace')}
+            path={`identity/entity/name/${field('host')}`}
+            name={field('host')}
+          />
+        </>
+      )}
+<p class="muted">{field('role') === '' ? '' : `role ${field('role')}, `}from {field('remote_address')}</p>
     </td>
   );
 }

@@ -239,7 +239,8 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
 }
 
 function DownloadButton({ certificate: { pem, names } }: { readonly certificate: Certificate }): JSX.Element {
-  const save = (): void => downloadFile(`${names[0] ?? 'certificate'}.pem`, new Blob([pem], { type: 'application/x-pem-file' }));
+  const save = (): void =>
+    downloadFile(`${names[0] ?? 'certificate'}.pem`, new Blob([pem], { type: 'application/x-pem-file' }));
   return (
     <button type="button" class="quiet" aria-label={`Download ${names[0]}`} onClick={save}>
       Download

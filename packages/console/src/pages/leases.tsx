@@ -83,7 +83,14 @@ async function lookUpLease(session: Session, id: string, signal: AbortSignal): P
   try {
     const { data } = await session.request('sys/leases/lookup', { method: 'POST', body: { lease_id: id }, signal });
     const fromMs = Date.parse(asString(data['last_renewal'] ?? data['issue_time']));
-    return { id, fromMs, untilMs: Date.parse(asString(data['expire_time'])), isRenewable: data['renewable'] === true, credentialName: asString(data['credential_name']), holder: asObject(data['holder']) };
+    return {
+      id,
+      fromMs,
+      untilMs: Date.parse(asString(data['expire_time'])),
+      isRenewable: data['renewable'] === true,
+      credentialName: asString(data['credential_name']),
+      holder: asObject(data['holder']),
+    };
   } catch (error) {
     if (toApiError(error).status === 400) return undefined;
     throw error;
@@ -135,13 +142,7 @@ export function LeaseList({
   );
 }
 
-function LeaseRow({
-  lease,
-  onChange,
-}: {
-  readonly lease: Lease;
-  readonly onChange: () => void;
-}): JSX.Element {
+function LeaseRow({ lease, onChange }: { readonly lease: Lease; readonly onChange: () => void }): JSX.Element {
   const session = useSession();
   const { id, fromMs, untilMs, isRenewable } = lease;
   const [errorMessage, setErrorMessage] = useState('');
@@ -186,7 +187,12 @@ function LeaseHolder({ id, credentialName, holder }: Lease): JSX.Element {
       {name === '' ? null : (
         <span>
           Held by <PrincipalLink path={getEntityPath(field('entity_id')) || id} name={name} />
-          {hostName === '' ? null : <> on <PrincipalLink path={getEntityPath(field('host_entity_id'))} name={hostName} /></>}
+          {hostName === '' ? null : (
+            <>
+              {' '}
+              on <PrincipalLink path={getEntityPath(field('host_entity_id'))} name={hostName} />
+            </>
+          )}
         </span>
       )}
     </p>

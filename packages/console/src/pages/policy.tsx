@@ -25,7 +25,13 @@ export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-export function PolicyHeader({ name, current }: { readonly name: string; readonly current: 'edit' | 'tighten' }): JSX.Element {
+export function PolicyHeader({
+  name,
+  current,
+}: {
+  readonly name: string;
+  readonly current: 'edit' | 'tighten';
+}): JSX.Element {
   const { request, permissions } = useSession();
   const path = `sys/policies/acl/${name}`;
   return (
@@ -47,7 +53,9 @@ export function PolicyHeader({ name, current }: { readonly name: string; readonl
           </ConfirmButton>
         )}
       </header>
-      {name === '' ? null : <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />}
+      {name === '' ? null : (
+        <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />
+      )}
     </>
   );
 }
@@ -89,7 +97,10 @@ function PolicyForm({ name, initial }: { readonly name: string; readonly initial
           const change: ProposedChange = {
             operation: 'write',
             path: `sys/policies/acl/${name || field('name').trim()}`,
-            fields: { policy: text, allow_slashes_in_identity_templates: initial['allow_slashes_in_identity_templates'] },
+            fields: {
+              policy: text,
+              allow_slashes_in_identity_templates: initial['allow_slashes_in_identity_templates'],
+            },
           };
           if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(change)))) setPending(change);
           else await save(change);

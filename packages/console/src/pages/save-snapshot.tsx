@@ -16,7 +16,10 @@ export function SaveSnapshotSection(): JSX.Element {
     setState({ isSaving: true, errorMessage: '' });
     try {
       const response = await sendRequest('sys/storage/raft/snapshot', credentials);
-downloadFile(`lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`, await response.blob());
+      downloadFile(
+        `lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`,
+        await response.blob(),
+      );
       setState(idle);
     } catch (error) {
       setState({ isSaving: false, errorMessage: toApiError(error).message });

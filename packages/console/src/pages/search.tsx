@@ -20,23 +20,7 @@ const initialProgress: Progress = { found: [], scanned: 0, unlisted: [], isDone:
 export function SearchPage({ query }: HashRoute): JSX.Element {
   const session = useSession();
   const searchText = query.get('q') ?? '';
-  const [progress, setProgress] = useState<Progress>(initialProgress);
-  useEffect(() => {
-    if (searchText === '') return undefined;
-    const controller = new AbortController();
-    setProgress(initialProgress);
-    findSecrets(session, searchText, {
-      signal: controller.signal,
-      onProgress: (current) => setProgress({ ...initialProgress, ...current }),
-    }).then(
-      () => setProgress((current) => ({ ...current, isDone: true })),
-      (error: unknown) =>
-        controller.signal.aborted ||
-        setProgress((current) => ({ ...current, isDone: true, errorMessage: toApiError(error).message })),
-    );
-    return () => controller.abort();
-  }, [searchText]);
-  const { found, scanned: looked, unlisted, isDone, errorMessage } = progress;
+  const { found, scanned: looked, unlisted, isDone, errorMessage } = useSearch(searchText);
   return (
     <>
       <h1>{searchText === '' ? 'Find a secret' : `“${searchText}”`}</h1>
@@ -77,6 +61,27 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
       ) : null}
     </>
   );
+}
+
+function useSearch(searchText: string): Progress {
+  const session = useSession();
+  const [progress, setProgress] = useState<Progress>(initialProgress);
+  useEffect(() => {
+    if (searchText === '') return undefined;
+    const controller = new AbortController();
+    setProgress(initialProgress);
+    findSecrets(session, searchText, {
+      signal: controller.signal,
+      onProgress: (current) => setProgress({ ...initialProgress, ...current }),
+    }).then(
+      () => setProgress((current) => ({ ...current, isDone: true })),
+      (error: unknown) =>
+        controller.signal.aborted ||
+        setProgress((current) => ({ ...current, isDone: true, errorMessage: toApiError(error).message })),
+    );
+    return () => controller.abort();
+  }, [searchText]);
+  return progress;
 }
 
 function HighlightedMatch({ text, searchText }: { readonly text: string; readonly searchText: string }): JSX.Element {

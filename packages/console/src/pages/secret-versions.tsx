@@ -40,7 +40,9 @@ export function SecretVersionList(props: VersionsProps): JSX.Element {
             </a>
             <VersionAge version={version} />
             {version.author.name === '' ? null : (
-              <span class="about">by <PrincipalLink path={getEntityPath(version.author.entityId)} name={version.author.name} /></span>
+              <span class="about">
+                by <PrincipalLink path={getEntityPath(version.author.entityId)} name={version.author.name} />
+              </span>
             )}
             <span class="buttons">
               <VersionActions {...props} version={version} />
@@ -104,7 +106,11 @@ function VersionActions({
         label="Delete"
         name={`version ${version.number}`}
         question={`Delete version ${version.number} of ${name}?`}
-        change={{ operation: 'write', path: buildKvPolicyPath(mount, kind, name), fields: { versions: [version.number] } }}
+        change={{
+          operation: 'write',
+          path: buildKvPolicyPath(mount, kind, name),
+          fields: { versions: [version.number] },
+        }}
         onConfirm={change}
       >
         Clients can no longer read this version. You can undelete it.

@@ -102,7 +102,11 @@ function Details(props: VersionsProps): JSX.Element {
     <>
       {history.versions.length > 0 ? (
         <>
-          <RotationDate path={buildKvPolicyPath(mount, 'metadata', name)} dueMs={history.nextRotationMs} onDone={onChange} />
+          <RotationDate
+            path={buildKvPolicyPath(mount, 'metadata', name)}
+            dueMs={history.nextRotationMs}
+            onDone={onChange}
+          />
           <SecretVersionList {...props} />
         </>
       ) : null}

@@ -44,7 +44,9 @@ function Branches({ chains, relation, isRoot = false }: BranchesProps): JSX.Elem
             <small>{same[0]?.kind}</small>
             {same[0]?.content}
             {[...new Set(same.map(({ note }) => note))].map((text) => text && <small>{text}</small>)}
-            {[...new Set(same.map(({ warning }) => warning))].map((text) => text && <small class="caution">{text}</small>)}
+            {[...new Set(same.map(({ warning }) => warning))].map(
+              (text) => text && <small class="caution">{text}</small>,
+            )}
           </div>
           <Branches chains={same.map(({ rest }) => rest)} relation={relation} />
         </li>
@@ -58,7 +60,10 @@ export function toDiagramNode(object: ObjectReference): DiagramNode {
 }
 
 /** Lists the role and groups between a principal and its policy, starting at the principal. */
-export function listIntermediaries(principal: ObjectReference, { role, groups }: PolicyAssignment): readonly ObjectReference[] {
+export function listIntermediaries(
+  principal: ObjectReference,
+  { role, groups }: PolicyAssignment,
+): readonly ObjectReference[] {
   return [...(role === null ? [] : [role]), ...groups].filter(({ path }) => path !== principal.path);
 }
 

@@ -2,15 +2,16 @@ import type { Report } from '@lockstep/contract/access-reports';
 import type { JSX } from 'preact';
 import { formatCount } from '../components/count.ts';
 import { Tabs } from '../components/navigation.tsx';
-import { formatLocalTime } from '../components/time.tsx';
+import { formatDuration, formatLocalTime } from '../components/time.tsx';
 
 /** States the period that a report covers, the gaps in its record, and the server's notes on its limits. */
 export function EvidenceNote({ evidence, notes }: Pick<Report, 'evidence' | 'notes'>): JSX.Element {
   const { gaps, gap_count: gapCount, is_complete: isComplete } = evidence;
+  const periodMs = Date.parse(evidence.period_end) - Date.parse(evidence.period_start);
   return (
     <div class={isComplete ? 'evidence' : 'evidence late'} role="note" aria-label="Evidence">
       <p>
-        Based on the uses recorded from {formatRange(evidence.period_start, evidence.period_end)}
+        Based on the uses recorded in the {formatDuration(periodMs)} from {formatRange(evidence.period_start, evidence.period_end)}
         {isComplete ? ', without gaps' : ''}. A use can be up to an hour later than shown.
       </p>
       {isComplete ? null : (

@@ -25,7 +25,11 @@ function NotAllowed({ onSettled }: ImpactCheckProps): JSX.Element {
   return <p class="muted">Your policies do not allow checking who depends on this.</p>;
 }
 
-const outcomeTexts = { denied: 'Denied', 'denied-at-next-login': 'Denied at its next login', 'may-be-denied': 'May be denied' };
+const outcomeTexts = {
+  denied: 'Denied',
+  'denied-at-next-login': 'Denied at its next login',
+  'may-be-denied': 'May be denied',
+};
 
 const columns: Columns<ImpactedUse> = {
   ...recordedUseColumns,
@@ -42,7 +46,12 @@ function Impact(props: ImpactCheckProps): JSX.Element {
   useLayoutEffect(() => {
     if (query.kind !== 'loading') props.onSettled();
   }, [query.kind]);
-  if (query.kind === 'loading') return <p class="muted" role="status">Checking who depends on this …</p>;
+  if (query.kind === 'loading')
+    return (
+      <p class="muted" role="status">
+        Checking who depends on this …
+      </p>
+    );
   if (query.kind === 'failed')
     return query.error.status === 403 ? <NotAllowed {...props} /> : <FailedCheck reason={query.error.message} />;
   const { report, select } = query.value;
@@ -58,7 +67,11 @@ function Impact(props: ImpactCheckProps): JSX.Element {
 
 function Verdict({ caller_count: callerCount, is_restricted: isRestricted, evidence }: ImpactReport): JSX.Element {
   if (callerCount > 0)
-    return <p class="verdict no" role="status">This change affects {formatCount(callerCount, 'caller')}.</p>;
+    return (
+      <p class="verdict no" role="status">
+        This change affects {formatCount(callerCount, 'caller')}.
+      </p>
+    );
   return (
     <p class={evidence.is_complete && !isRestricted ? 'verdict' : 'verdict late'} role="status">
       No recorded use {isRestricted ? 'that you may see ' : ''}would be denied.

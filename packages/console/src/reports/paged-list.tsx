@@ -37,7 +37,12 @@ export function PagedList<Item>({ title, source, empty, hint, children }: PagedL
   const isPartial = loadedCount < total && (filter !== '' || start + visible.length === loadedCount);
   const scope = isPartial ? `; only the first ${loadedCount.toLocaleString()} were read` : '';
   const renderStep = (label: string, to: number): JSX.Element => (
-    <button type="button" class="quiet" disabled={to < 0 || to >= matching.length} onClick={() => setView({ filter, offset: to })}>
+    <button
+      type="button"
+      class="quiet"
+      disabled={to < 0 || to >= matching.length}
+      onClick={() => setView({ filter, offset: to })}
+    >
       {label}
     </button>
   );
@@ -78,7 +83,11 @@ interface Matches<Item> {
 }
 
 /** Reads pages until more than `wantedCount` items match, or the list ends. */
-function useMatches<Item>({ items, total, readFrom }: ListSource<Item>, filter: string, wantedCount: number): Matches<Item> {
+function useMatches<Item>(
+  { items, total, readFrom }: ListSource<Item>,
+  filter: string,
+  wantedCount: number,
+): Matches<Item> {
   const [more, setMore] = useState({ items: items.slice(0, 0), isDone: false, errorMessage: '' });
   const matching = useMemo(
     () => [...items, ...more.items].filter((item) => filter === '' || containsText(item, filter)),
@@ -117,7 +126,9 @@ export function PagedTable<Item>({
           <thead>
             <tr>
               {Object.keys(columns).map((heading) => (
-                <th key={heading} data-heading={heading}>{heading}</th>
+                <th key={heading} data-heading={heading}>
+                  {heading}
+                </th>
               ))}
             </tr>
           </thead>

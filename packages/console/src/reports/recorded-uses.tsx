@@ -31,7 +31,9 @@ function Caller({ name, namespace, entity, role, hosts, token_policies: policies
           <PrincipalLink {...host} />
         </span>
       ))}
-      <p class="muted">{role === null ? `token with ${policies.join(', ') || 'no policy'}` : <ObjectChain objects={[role]} />}</p>
+      <p class="muted">
+        {role === null ? `token with ${policies.join(', ') || 'no policy'}` : <ObjectChain objects={[role]} />}
+      </p>
     </>
   );
 }

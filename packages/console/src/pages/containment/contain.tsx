@@ -39,7 +39,8 @@ export function ContainPage({ principal }: { readonly principal: string }): JSX.
         <ActionForm
           submitLabel="Dry run"
           onSubmit={async (field) => {
-            const since = situation === 'theft' ? {} : { since: situation === 'offboard' ? '0s' : field('since').trim() };
+            const since =
+              situation === 'theft' ? {} : { since: situation === 'offboard' ? '0s' : field('since').trim() };
             const body = { principal: field('principal').trim(), reason: field('reason').trim(), ...since };
             setDryRun({ body, editCount, preview: await previewContainment(request, body) });
           }}
@@ -53,9 +54,21 @@ export function ContainPage({ principal }: { readonly principal: string }): JSX.
             isMono
             required
           />
-          <SelectField name="situation" label="Situation" value={situation} choices={situations} onChange={(value) => (setSituation(value), onInput())} />
+          <SelectField
+            name="situation"
+            label="Situation"
+            value={situation}
+            choices={situations}
+            onChange={(value) => (setSituation(value), onInput())}
+          />
           {situation === 'since' ? (
-            <TextField name="since" label="Time since the compromise" hint="For example, 7d. Do not use this for a stolen host, whose files hold older keys" onInput={onInput} required />
+            <TextField
+              name="since"
+              label="Time since the compromise"
+              hint="For example, 7d. Do not use this for a stolen host, whose files hold older keys"
+              onInput={onInput}
+              required
+            />
           ) : null}
           <TextField name="reason" label="Reason" hint="Kept in the incident record" onInput={onInput} />
         </ActionForm>
@@ -71,11 +84,14 @@ function Preview({ body, preview }: DryRun): JSX.Element {
   return (
     <>
       <section class="panel path" aria-label="Dry run">
-        <h2>Dry run for <span class="mono">{name}</span></h2>
+        <h2>
+          Dry run for <span class="mono">{name}</span>
+        </h2>
         <p role="status">Nothing has changed yet. {describeEffect(preview)}</p>
         {sparesHolder ? (
           <p>
-            Its holder keeps its other credentials. <a href={buildLink('access', ['contain', entityId])}>Contain {entityName} instead</a>
+            Its holder keeps its other credentials.{' '}
+            <a href={buildLink('access', ['contain', entityId])}>Contain {entityName} instead</a>
           </p>
         ) : null}
         <ContainButton body={body} preview={preview} />
@@ -88,7 +104,12 @@ function Preview({ body, preview }: DryRun): JSX.Element {
   );
 }
 
-function describeEffect({ ending, spared, handed_over_count: sharedCount, blocks_caller: blocksCaller }: ContainmentPreview): string {
+function describeEffect({
+  ending,
+  spared,
+  handed_over_count: sharedCount,
+  blocks_caller: blocksCaller,
+}: ContainmentPreview): string {
   return [
     `Containment blocks the principal on every node, and revokes ${formatCredentialCounts(ending.counts)}.`,
     ...(sharedCount > 0 ? [`That includes ${formatCount(sharedCount, 'credential')} that others may be using.`] : []),
@@ -102,7 +123,11 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const [result, setResult] = useState<{ readonly link: string; readonly warnings: readonly string[] }>();
   const label = body.since === '0s' ? 'Offboard' : 'Contain';
-  const confirmation = preview.blocks_caller ? 'block my login' : preview.handed_over_count > 0 ? 'revoke all' : undefined;
+  const confirmation = preview.blocks_caller
+    ? 'block my login'
+    : preview.handed_over_count > 0
+      ? 'revoke all'
+      : undefined;
   const contain = async (): Promise<void> => {
     const { data, warnings } = await callContainment(request, 'contain', { ...body, force: preview.blocks_caller });
     const link = buildLink('access', ['containment', data.containment.id]);
@@ -111,7 +136,9 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
   };
   return (
     <div>
-      <button type="button" class="danger" onClick={() => setOpen(true)}>{label}</button>
+      <button type="button" class="danger" onClick={() => setOpen(true)}>
+        {label}
+      </button>
       {isOpen ? (
         <ConfirmDialog
           label={label}

@@ -22,7 +22,9 @@ const stateTexts = { ending: 'Blocked; revoking credentials', contained: 'Blocke
 const columns: Columns<Containment> = {
   Principal: ({ id, name, reason }) => (
     <>
-      <a class="mono" href={buildLink('access', ['containment', id])}>{name}</a>
+      <a class="mono" href={buildLink('access', ['containment', id])}>
+        {name}
+      </a>
       <p class="muted">{reason}</p>
     </>
   ),
@@ -62,7 +64,9 @@ export function ContainmentsPage(): JSX.Element {
 function ContainLink({ principal }: { readonly principal: string }): JSX.Element {
   return (
     <IfAllowed path="sys/containment/contain" to="sudo">
-      <a class="button" href={buildLink('access', ['contain', principal])}>Contain or offboard</a>
+      <a class="button" href={buildLink('access', ['contain', principal])}>
+        Contain or offboard
+      </a>
     </IfAllowed>
   );
 }
@@ -75,9 +79,16 @@ export function ContainmentAction({ kind, name, path, namespace }: ObjectReferen
   const isListed = isLocal && (isContainable || kind === 'role') && session.permissions.can('sys/containment', 'sudo');
   const [query] = useQuery(path, async (signal) => (isListed ? await listContainments(session.request, signal) : []));
   if (query.kind === 'loading') return null;
-  const found = query.kind === 'loaded' ? query.value.find(({ state, paths }) => state !== 'released' && paths.includes(path)) : undefined;
+  const found =
+    query.kind === 'loaded'
+      ? query.value.find(({ state, paths }) => state !== 'released' && paths.includes(path))
+      : undefined;
   if (found !== undefined)
-    return <a class="gone" href={buildLink('access', ['containment', found.id])}>Contained: see what remains</a>;
+    return (
+      <a class="gone" href={buildLink('access', ['containment', found.id])}>
+        Contained: see what remains
+      </a>
+    );
   // A credential's path ends with its accessor.
   const principal = kind === 'entity' ? `entity:${name}` : path.slice(path.lastIndexOf('/') + 1);
   return isLocal && isContainable ? <ContainLink principal={principal} /> : null;

@@ -1,5 +1,10 @@
 // The lists that a dry run and a containment's status have in common.
-import type { ContainmentLists, CredentialCounts, CredentialList, RemainingItem } from '@lockstep/contract/containment-reports';
+import type {
+  ContainmentLists,
+  CredentialCounts,
+  CredentialList,
+  RemainingItem,
+} from '@lockstep/contract/containment-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { joinNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
@@ -23,7 +28,11 @@ interface RemainingListsProps {
 
 /** Shows what Lockstep cannot end by itself. */
 export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps): JSX.Element {
-  const columns: Columns<RemainingItem> = { Item: (item) => <ItemSummary {...item} />, 'Next step': ({ action }) => action, ...actions };
+  const columns: Columns<RemainingItem> = {
+    Item: (item) => <ItemSummary {...item} />,
+    'Next step': ({ action }) => action,
+    ...actions,
+  };
   return (
     <>
       {remainingLists.map(([list, title, hint]) => (
@@ -31,7 +40,10 @@ export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps
           // The key discards the later pages when an item leaves the list.
           key={`${list} ${lists[list].total}`}
           {...{ title, hint, columns }}
-          source={{ ...lists[list], ...(readFrom && { readFrom: async (offset: number) => (await readFrom(offset))[list].items }) }}
+          source={{
+            ...lists[list],
+            ...(readFrom && { readFrom: async (offset: number) => (await readFrom(offset))[list].items }),
+          }}
         />
       ))}
     </>
@@ -45,17 +57,42 @@ export function ItemSummary(item: RemainingItem): JSX.Element {
       <PathLink namespace={joinNamespace(useSession().namespace, item.namespace)} path={item.path} />
       <p class="notes muted">
         {item.is_certain ? null : <span class="caution">possibly used</span>}
-        {lastUsed === null ? null : <span>last used <RelativeTime time={lastUsed} /></span>}
-        {validUntil === null ? null : <span>expires <RelativeTime time={validUntil} /></span>}
+        {lastUsed === null ? null : (
+          <span>
+            last used <RelativeTime time={lastUsed} />
+          </span>
+        )}
+        {validUntil === null ? null : (
+          <span>
+            expires <RelativeTime time={validUntil} />
+          </span>
+        )}
       </p>
     </>
   );
 }
 
-export function CredentialTable({ title, list }: { readonly title: string; readonly list: CredentialList }): JSX.Element {
+export function CredentialTable({
+  title,
+  list,
+}: {
+  readonly title: string;
+  readonly list: CredentialList;
+}): JSX.Element {
   const { namespace } = useSession();
-  const items = list.items.map((item) => ({ ...item, namespace: joinNamespace(namespace, item.namespace), expires: item.expire_time }));
-  return <PagedTable title={title} hint={`${formatCredentialCounts(list.counts)}.`} source={{ items, total: list.total }} columns={credentialColumns} />;
+  const items = list.items.map((item) => ({
+    ...item,
+    namespace: joinNamespace(namespace, item.namespace),
+    expires: item.expire_time,
+  }));
+  return (
+    <PagedTable
+      title={title}
+      hint={`${formatCredentialCounts(list.counts)}.`}
+      source={{ items, total: list.total }}
+      columns={credentialColumns}
+    />
+  );
 }
 
 const credentialNouns = [
@@ -72,7 +109,10 @@ export function formatCredentialCounts(counts: CredentialCounts): string {
 }
 
 /** States why the lists may be incomplete, and the limits of the containment. */
-export function Limits(props: { readonly lists: ContainmentLists; readonly children?: ComponentChildren }): JSX.Element {
+export function Limits(props: {
+  readonly lists: ContainmentLists;
+  readonly children?: ComponentChildren;
+}): JSX.Element {
   const { evidence, notes } = props.lists;
   return (
     <div class={evidence.is_complete ? 'evidence' : 'evidence late'} role="note" aria-label="Evidence">
@@ -80,7 +120,8 @@ export function Limits(props: { readonly lists: ContainmentLists; readonly child
         <p>The evidence for these lists is complete.</p>
       ) : (
         <strong class="caution">
-          The evidence is incomplete, so the lists may omit something. {evidence.is_dismissed ? 'An operator has accepted this.' : ''}
+          The evidence is incomplete, so the lists may omit something.{' '}
+          {evidence.is_dismissed ? 'An operator has accepted this.' : ''}
         </strong>
       )}
       {[...evidence.problems, ...notes].map((text) => (

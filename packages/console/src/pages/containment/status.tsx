@@ -32,13 +32,22 @@ export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {
     (latest.current?.containment.state ?? 'ending') === 'ending' ? endingPollIntervalMs : idlePollIntervalMs,
   );
   const status = query.kind === 'loaded' ? query.value : latest.current;
-  if (status === undefined) return <QueryResult query={query} resource="the containment">{() => null}</QueryResult>;
+  if (status === undefined)
+    return (
+      <QueryResult query={query} resource="the containment">
+        {() => null}
+      </QueryResult>
+    );
   return (
     <>
       <Breadcrumbs links={containmentBreadcrumbs} current="Status" />
       <Header status={status} onChange={refresh} />
       <History {...status.containment} />
-      {query.kind === 'failed' ? <ApiErrorNotice error={query.error} resource="the current status" /> : <Progress {...status} />}
+      {query.kind === 'failed' ? (
+        <ApiErrorNotice error={query.error} resource="the current status" />
+      ) : (
+        <Progress {...status} />
+      )}
       <Lists status={status} onChange={refresh} />
     </>
   );
@@ -56,12 +65,20 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
   const [warnings, setWarnings] = useState<readonly string[]>([]);
   const exportRecord = async (): Promise<void> => {
     setErrorMessage('');
-    const record = { exported_time: new Date().toISOString(), namespace, ...(await readWholeStatus(request, principal)) };
-    downloadFile(`incident-${name}.json`, new Blob([JSON.stringify(record, undefined, 2)], { type: 'application/json' }));
+    const record = {
+      exported_time: new Date().toISOString(),
+      namespace,
+      ...(await readWholeStatus(request, principal)),
+    };
+    downloadFile(
+      `incident-${name}.json`,
+      new Blob([JSON.stringify(record, undefined, 2)], { type: 'application/json' }),
+    );
   };
   const rotate = async (): Promise<void> => {
     const { data, warnings: others } = await callContainment(request, 'rotate', { principal });
-    const untried = data.remaining === 0 ? [] : [`Rotate again for the other ${formatCount(data.remaining, 'account')}.`];
+    const untried =
+      data.remaining === 0 ? [] : [`Rotate again for the other ${formatCount(data.remaining, 'account')}.`];
     setWarnings([...others, ...data.failed.map(({ path, error }) => `${path} was not rotated: ${error}`), ...untried]);
     onChange();
   };
@@ -69,14 +86,19 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
     setWarnings((await callContainment(request, 'release', { principal })).warnings);
     onChange();
   };
-  const mayHaveAccounts = replace.total > replace.items.length || replace.items.some(({ kind }) => kind === 'static-account');
+  const mayHaveAccounts =
+    replace.total > replace.items.length || replace.items.some(({ kind }) => kind === 'static-account');
   return (
     <>
       <header class="title">
         <h1 class="mono">{name}</h1>
         <span class="buttons">
           {mayHaveAccounts && permissions.can('sys/containment/rotate', 'sudo') ? (
-            <ConfirmButton label="Rotate static accounts" question="Rotate the listed static accounts?" onConfirm={rotate}>
+            <ConfirmButton
+              label="Rotate static accounts"
+              question="Rotate the listed static accounts?"
+              onConfirm={rotate}
+            >
               Other clients of these accounts must read the new passwords.
             </ConfirmButton>
           ) : null}
@@ -85,7 +107,10 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
               The principal can log in again. Its earlier credentials stay refused.
             </ConfirmButton>
           ) : null}
-          <button type="button" onClick={() => void exportRecord().catch((error: unknown) => setErrorMessage(toApiError(error).message))}>
+          <button
+            type="button"
+            onClick={() => void exportRecord().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
+          >
             Export incident record
           </button>
         </span>
@@ -101,11 +126,27 @@ function History(containment: Containment): JSX.Element {
   const format = (time: string): string => formatLocalTime(Date.parse(time));
   return (
     <p class="notes">
-      <span>Contained {format(containment.contained_time)} by <b>{containment.contained_by}</b></span>
-      {releasedTime === null ? null : <span>Released {format(releasedTime)} by <b>{containment.released_by}</b></span>}
-      {reason === '' ? null : <span>Reason <b>{reason}</b></span>}
-      {sparedUntil === null ? null : <span>Spares the secret IDs, orphan tokens and certificates issued until {format(sparedUntil)}</span>}
-      {entityId === '' ? null : <span>Entity <PrincipalLink path={getEntityPath(entityId)} name={containment.entity_name} /></span>}
+      <span>
+        Contained {format(containment.contained_time)} by <b>{containment.contained_by}</b>
+      </span>
+      {releasedTime === null ? null : (
+        <span>
+          Released {format(releasedTime)} by <b>{containment.released_by}</b>
+        </span>
+      )}
+      {reason === '' ? null : (
+        <span>
+          Reason <b>{reason}</b>
+        </span>
+      )}
+      {sparedUntil === null ? null : (
+        <span>Spares the secret IDs, orphan tokens and certificates issued until {format(sparedUntil)}</span>
+      )}
+      {entityId === '' ? null : (
+        <span>
+          Entity <PrincipalLink path={getEntityPath(entityId)} name={containment.entity_name} />
+        </span>
+      )}
     </p>
   );
 }
@@ -114,8 +155,12 @@ function Progress(status: ContainmentStatus): JSX.Element {
   const { state } = status.containment;
   return (
     <div class={status.is_resolved ? 'verdict' : 'verdict late'} role="status">
-      <strong>{state === 'released' ? 'Released' : 'Blocked'}: {summarizeStatus(status)}</strong>
-      <p>Revoked{state === 'ending' ? ' or being revoked' : ''}: {formatCredentialCounts(status.revoked)}.</p>
+      <strong>
+        {state === 'released' ? 'Released' : 'Blocked'}: {summarizeStatus(status)}
+      </strong>
+      <p>
+        Revoked{state === 'ending' ? ' or being revoked' : ''}: {formatCredentialCounts(status.revoked)}.
+      </p>
     </div>
   );
 }
@@ -124,7 +169,11 @@ function Progress(status: ContainmentStatus): JSX.Element {
 export function summarizeStatus(status: ContainmentStatus): string {
   if (status.is_resolved) return 'nothing remains';
   const { containment, evidence } = status;
-  const counts = { 'to replace': status.replace, 'valid elsewhere': status.valid_elsewhere, 'to review': status.review };
+  const counts = {
+    'to replace': status.replace,
+    'valid elsewhere': status.valid_elsewhere,
+    'to review': status.review,
+  };
   const parts = [
     ...(containment.state === 'ending' ? ['revoking credentials'] : []),
     ...Object.entries(counts).flatMap(([text, { total }]) => (total === 0 ? [] : `${total.toLocaleString()} ${text}`)),
@@ -141,14 +190,22 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
   const readFrom = (offset: number): Promise<ContainmentStatus> => readStatusPage(request, containment.id, offset);
   const renderDismiss = (id: string, name: string): JSX.Element => (
     <IfAllowed path="sys/containment/dismiss" to="sudo">
-      <button type="button" class="quiet" aria-label={`Dismiss ${name}`} onClick={() => setSelected({ id, name })}>Dismiss</button>
+      <button type="button" class="quiet" aria-label={`Dismiss ${name}`} onClick={() => setSelected({ id, name })}>
+        Dismiss
+      </button>
     </IfAllowed>
   );
   return (
     <>
-      <Limits lists={status}>{evidence.is_complete || evidence.is_dismissed ? null : renderDismiss('evidence', 'the incomplete evidence')}</Limits>
+      <Limits lists={status}>
+        {evidence.is_complete || evidence.is_dismissed ? null : renderDismiss('evidence', 'the incomplete evidence')}
+      </Limits>
       <CredentialTable title="Ending" list={status.ending} />
-      <RemainingLists lists={status} readFrom={readFrom} actions={{ Action: ({ id, namespace, path }) => renderDismiss(id, namespace + path) }} />
+      <RemainingLists
+        lists={status}
+        readFrom={readFrom}
+        actions={{ Action: ({ id, namespace, path }) => renderDismiss(id, namespace + path) }}
+      />
       <CredentialTable title="Spared" list={status.spared} />
       <PagedTable
         key={dismissed.total}
@@ -182,7 +239,9 @@ const dismissedColumns: Columns<ContainmentStatus['dismissed']['items'][number]>
   Reason: ({ reason, dismissed_by: author, dismissed_time: time }) => (
     <>
       {reason}
-      <p class="muted">{author}, <RelativeTime time={time} /></p>
+      <p class="muted">
+        {author}, <RelativeTime time={time} />
+      </p>
     </>
   ),
 };

@@ -80,6 +80,7 @@ async function checkUnused({ request, homeCache }: Session, nowMs: number): Prom
     // The request outlives the page, so that leaving and returning does not start another one.
     cached = { requestedMs: nowMs, report: readReport(request, 'unused', { since: `${defaultUnusedDays}d` }) };
     homeCache.set('unused', cached);
+    cached.report.catch(() => homeCache.clear());
   }
   const { unused, missing_policies: missing, evidence, is_restricted: isRestricted } = await cached.report;
   const pages = unusedKinds.map(([kind, noun]) => ({ ...unused[kind], noun })).filter(({ total }) => total > 0);
@@ -92,9 +93,13 @@ async function checkUnused({ request, homeCache }: Session, nowMs: number): Prom
     summary: `${formatCount(total, 'object')} without a recorded use in the ${defaultUnusedDays} days to ${end}`,
     details: [
       pages.map((page) => formatCount(page.total, page.noun)).join(', '),
-      isIncomplete ? `They may be in use: the period has ${formatCount(evidence.gap_count, 'gap')}, and recording began ${start}` : '',
+      isIncomplete
+        ? `They may be in use: the period has ${formatCount(evidence.gap_count, 'gap')}, and recording began ${start}`
+        : '',
       isRestricted ? 'Only the objects that you may see were checked' : '',
-      ...missing.items.map(({ policy, named_by: { kind, name } }) => `${kind} ${name} names the unknown policy ${policy}`),
+      ...missing.items.map(
+        ({ policy, named_by: { kind, name } }) => `${kind} ${name} names the unknown policy ${policy}`,
+      ),
     ].filter((detail) => detail !== ''),
   };
 }

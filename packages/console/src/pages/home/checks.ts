@@ -183,7 +183,8 @@ async function checkLeases(request: Requester): Promise<Finding> {
       summary: 'Revocation is paused after a restore; run lockstep lease resume',
       details,
     };
-  const summary = details.length === 0 ? 'No lease is stuck' : `${formatCount(details.length, 'lease')} could not be revoked`;
+  const summary =
+    details.length === 0 ? 'No lease is stuck' : `${formatCount(details.length, 'lease')} could not be revoked`;
   return { needsAttention: details.length > 0, summary, details };
 }
 

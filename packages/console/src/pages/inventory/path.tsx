@@ -4,7 +4,13 @@ import { normalizeNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
 import { Breadcrumbs } from '../../components/navigation.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { Diagram, type DiagramNode, formatConditions, listIntermediaries, toDiagramNode } from '../../reports/diagram.tsx';
+import {
+  Diagram,
+  type DiagramNode,
+  formatConditions,
+  listIntermediaries,
+  toDiagramNode,
+} from '../../reports/diagram.tsx';
 import { EvidenceNote } from '../../reports/evidence.tsx';
 import { PrincipalLink } from '../../reports/links.tsx';
 import { PagedList, PagedTable } from '../../reports/paged-list.tsx';
@@ -32,7 +38,9 @@ export function PathPage({ path }: { readonly path: string }): JSX.Element {
 export function SecretAccess({ path }: { readonly path: string }): JSX.Element | null {
   const query = useReport('path', { path });
   if (query.kind === 'failed')
-    return query.error.status === 403 ? null : <p class="evidence late">The readers are unknown: {query.error.message}</p>;
+    return query.error.status === 403 ? null : (
+      <p class="evidence late">The readers are unknown: {query.error.message}</p>
+    );
   return (
     <QueryResult query={query} resource="the readers">
       {(loaded) => <PathSections {...loaded} />}
@@ -67,6 +75,7 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
     <>
       <PagedTable
         title={`Who has not read version ${report.current_version?.version}`}
+empty={(report.current_version?.version ?? 0) > 1 ? 'The record has no caller that read only an older version.' : undefined}
         hint="These callers have read the secret, but no read of this version is recorded."
         source={select(({ current_version: version }) => version?.not_read_by ?? { items: [], total: 0 })}
         columns={recordedUseColumns}
@@ -80,7 +89,12 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
           />
         )}
       </PagedList>
-      <PagedTable title="Who did" source={select(({ did }) => did)} empty="No use is recorded in this period." columns={recordedUseColumns} />
+      <PagedTable
+        title="Who did"
+        source={select(({ did }) => did)}
+        empty="No use is recorded in this period."
+        columns={recordedUseColumns}
+      />
       <EvidenceNote {...report} />
     </>
   );

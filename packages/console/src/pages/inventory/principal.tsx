@@ -50,10 +50,13 @@ function Header({ principal, logins, is_disabled: isDisabled }: PrincipalReport)
   const [editLink] = useQuery(principal.path, (signal) => findEditLink(session, principal, signal));
   return (
     <>
-      <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current={capitalize(formatKind(principal))} />
+      <Breadcrumbs
+        links={[{ name: 'Access', href: buildLink('access') }]}
+        current={capitalize(formatKind(principal))}
+      />
       <header class="title">
         <h1 class="mono">{principal.login_name ?? principal.name}</h1>
-<ContainmentAction {...principal} />
+        <ContainmentAction {...principal} />
       </header>
       {editLink.kind === 'loaded' && editLink.value !== undefined ? (
         <ObjectTabs path={principal.path} editLink={editLink.value} current="principal" />
@@ -70,7 +73,11 @@ function Header({ principal, logins, is_disabled: isDisabled }: PrincipalReport)
   );
 }
 
-async function findEditLink(session: Session, { kind, name, path, namespace }: ObjectReference, signal: AbortSignal): Promise<string | undefined> {
+async function findEditLink(
+  session: Session,
+  { kind, name, path, namespace }: ObjectReference,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   if (normalizeNamespace(namespace) !== session.namespace || !session.permissions.can(path, 'read')) return undefined;
   if (kind === 'policy') return buildLink('access', ['policy', name]);
   if (kind === 'entity' || kind === 'group') return buildMountLink('identity', [`${kind}/name`, name]);
@@ -79,7 +86,11 @@ async function findEditLink(session: Session, { kind, name, path, namespace }: O
   return mount && buildMountLink(mount.path, [path.slice(mount.path.length + 1, -name.length - 1), name]);
 }
 
-const memberTitles: { readonly [kind: string]: string } = { policy: 'Who has it', group: 'Members', role: 'Who has logged in' };
+const memberTitles: { readonly [kind: string]: string } = {
+  policy: 'Who has it',
+  group: 'Members',
+  role: 'Who has logged in',
+};
 
 function renderThrough({ through }: { readonly through: readonly ObjectReference[] }): JSX.Element {
   return through.length === 0 ? <small>directly</small> : <ObjectChain objects={through} />;
@@ -109,7 +120,7 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
       <PagedTable
         title="Groups"
         source={select(({ groups }) => groups)}
-        columns={{ Group: ({ group }) => <ObjectChain objects={[group]} />, Through: renderThrough }}
+        columns={{ Group: ({ group }) => <PrincipalLink {...group} />, Through: renderThrough }}
       />
       <PagedTable
         title={memberTitles[principal.kind] ?? 'Members'}
@@ -132,7 +143,7 @@ function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Elemen
         <p class="muted">{formatConditions(conditions.filter((condition) => condition !== 'login'))}</p>
       </>
     ),
-    Through: (rule) => <ObjectChain objects={[...listIntermediaries(principal, rule), rule.policy]} />,
+...(isPolicy ? {} : {Through: (rule: ReportedRule) => <ObjectChain objects={[...listIntermediaries(principal, rule), rule.policy]} />}),
   };
   return (
     <>

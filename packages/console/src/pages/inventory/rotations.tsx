@@ -29,7 +29,10 @@ export function RotationsPage(): JSX.Element {
   const [query] = useQuery('rotations', (signal) => listDueSecrets(session.request, signal));
   const columns: Columns<DueSecret> = {
     Secret: ({ namespace, mount, name }) => (
-      <NamespacedLink namespace={joinNamespace(session.namespace, namespace)} href={buildLink('secrets', [trimSlashes(mount), ...name.split('/')])}>
+      <NamespacedLink
+        namespace={joinNamespace(session.namespace, namespace)}
+        href={buildLink('secrets', [trimSlashes(mount), ...name.split('/')])}
+      >
         <code>{mount + name}</code>
       </NamespacedLink>
     ),

@@ -54,7 +54,9 @@ export function UnusedPage({ since = `${defaultUnusedDays}d` }: { readonly since
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Unused access" />
       <h1>Unused access</h1>
-      <p>These objects have no recorded use in the period. A process that read a secret earlier may still depend on it.</p>
+      <p>
+        These objects have no recorded use in the period. A process that read a secret earlier may still depend on it.
+      </p>
       <PeriodTabs href={buildLink('access', ['unused'])} since={since} />
       <QueryResult query={query} resource="the report">
         {({ report, select }) => (
@@ -63,10 +65,19 @@ export function UnusedPage({ since = `${defaultUnusedDays}d` }: { readonly since
             <PagedTable
               title="Policies that do not exist"
               source={select((found) => found.missing_policies)}
-              columns={{ Policy: ({ policy }) => <code>{policy}</code>, 'Named by': (item) => <ObjectChain objects={[item.named_by]} /> }}
+              columns={{
+                Policy: ({ policy }) => <code>{policy}</code>,
+                'Named by': (item) => <ObjectChain objects={[item.named_by]} />,
+              }}
             />
             {unusedKinds.map(([kind, noun]) => (
-              <PagedTable key={kind} title={capitalize(pluralize(noun))} source={select(({ unused }) => unused[kind])} empty="None." columns={columns} />
+              <PagedTable
+                key={kind}
+                title={capitalize(pluralize(noun))}
+                source={select(({ unused }) => unused[kind])}
+                empty="None."
+                columns={columns}
+              />
             ))}
           </>
         )}

@@ -53,7 +53,7 @@ export function MountSettings({
           label="Disable this mount"
           question={`Disable ${path}/?`}
           confirmation={path}
- change={{ operation: 'delete', path: systemPath }}
+          change={{ operation: 'delete', path: systemPath }}
           onConfirm={async () => {
             await request(getMountSystemPath(path), { method: 'DELETE' });
             navigate(getMountListLink(mountClass).href);

@@ -8,7 +8,14 @@ import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigat
 import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { formatLoginNames, getResourcePath, listResources } from '../../forms/resources.ts';
-import { capitalize, isPrincipalType, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
+import {
+  capitalize,
+  isPrincipalType,
+  listResourceTypes,
+  pluralize,
+  readMountDocument,
+  type ResourceType,
+} from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 import { IssuersView } from '../issuers.tsx';
 import { IfAllowed } from '../../components/if-allowed.tsx';
@@ -165,7 +172,9 @@ function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
             <LinkList
               rows={found.map((entry) => ({
                 name: entry.label,
-                href: opensReport ? buildPrincipalLink(getResourcePath({ type, name: entry.key })) : buildMountLink(type.mount, [type.path, entry.key]),
+                href: opensReport
+                  ? buildPrincipalLink(getResourcePath({ type, name: entry.key }))
+                  : buildMountLink(type.mount, [type.path, entry.key]),
                 notes: [
                   asString(entry.info['mount_path']) || asString(entry.info['issuer']) || formatLoginNames(entry),
                 ],

@@ -52,7 +52,11 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
         {values === undefined ? null : <Actions resource={resource} title={title} onDeleted={goBack} />}
       </header>
       {values !== undefined && isPrincipalType(type) ? (
-        <ObjectTabs path={getResourcePath(resource)} editLink={buildMountLink(type.mount, [type.path, name])} current="edit" />
+        <ObjectTabs
+          path={getResourcePath(resource)}
+          editLink={buildMountLink(type.mount, [type.path, name])}
+          current="edit"
+        />
       ) : null}
       {values === undefined ? null : <IdentityNotes stored={values} />}
       <QueryResult query={stored} resource={`this ${type.noun}`}>
@@ -131,7 +135,7 @@ function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
         <ConfirmButton
           label="Delete"
           question={`Delete ${title}?`}
- change={{ operation: 'delete', path: getResourcePath(resource) }}
+          change={{ operation: 'delete', path: getResourcePath(resource) }}
           onConfirm={async () => {
             await request(encodePath(getResourcePath(resource)), { method: 'DELETE' });
             onDeleted();

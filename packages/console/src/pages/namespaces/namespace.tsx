@@ -187,7 +187,13 @@ function Actions({ name, isLocked, onChange, onDelete }: ActionsProps): JSX.Elem
         </IfAllowed>
       )}
       <IfAllowed path={`sys/namespaces/${name}`} to="delete">
-        <ConfirmButton label="Delete" question={`Delete ${name}?`} confirmation={name} change={{ operation: 'delete', path: `sys/namespaces/${name}` }} onConfirm={remove}>
+        <ConfirmButton
+          label="Delete"
+          question={`Delete ${name}?`}
+          confirmation={name}
+          change={{ operation: 'delete', path: `sys/namespaces/${name}` }}
+          onConfirm={remove}
+        >
           This deletes all of its secrets and keys, and revokes its tokens and leases. It cannot be undone.
         </ConfirmButton>
       </IfAllowed>
