@@ -243,7 +243,7 @@ describe('other pages', () => {
     await page.getByLabel('Operation').selectOption('read');
     await page.getByRole('button', { name: 'Search', exact: true }).click();
     await page
-      .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty succeeded/ })
+      .getByRole('row', { name: /root from 127.0.0.1 read secret\/data\/monitoring\/pagerduty succeeded/ })
       .first()
       .waitFor();
     await page.getByLabel('Outcome').selectOption('refused');

@@ -72,7 +72,8 @@ function ContainLink({ principal }: { readonly principal: string }): JSX.Element
 }
 
 /** Links from a principal's page to its containment, or to the form that starts one. */
-export function ContainmentAction({ kind, name, path, namespace }: ObjectReference): JSX.Element | null {
+export function ContainmentAction(object: ObjectReference): JSX.Element | null {
+  const { kind, path, namespace } = object;
   const session = useSession();
   const isLocal = normalizeNamespace(namespace) === session.namespace;
   const isContainable = kind === 'entity' || kind === 'token' || kind === 'secret-id';
@@ -89,7 +90,10 @@ export function ContainmentAction({ kind, name, path, namespace }: ObjectReferen
         Contained: see what remains
       </a>
     );
-  // A credential's path ends with its accessor.
-  const principal = kind === 'entity' ? `entity:${name}` : path.slice(path.lastIndexOf('/') + 1);
-  return isLocal && isContainable ? <ContainLink principal={principal} /> : null;
+  return isLocal && isContainable ? <ContainLink principal={toSelector(object)} /> : null;
+}
+
+/** Returns the name under which `sys/containment` finds an object. A credential without an API path has that name as its path. */
+function toSelector({ name, path }: ObjectReference): string {
+  return path.startsWith('identity/') ? `entity:${name}` : path.replace(/^auth\/token\/accessors\//, 'accessor:');
 }

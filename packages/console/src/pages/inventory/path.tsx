@@ -69,18 +69,19 @@ function PathNotes({ namespace, path, display_path: shortPath, target }: PathRep
 }
 
 function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element {
+  const qualifier = report.is_restricted ? ' that you may see' : '';
   const kind = report.target === 'missing-secret' ? 'path' : report.target;
   const root = { id: '', kind, content: <b>{/[^/]*\/?$/.exec(report.display_path)?.[0]}</b> };
   return (
     <>
       <PagedTable
         title={`Who has not read version ${report.current_version?.version}`}
-empty={(report.current_version?.version ?? 0) > 1 ? 'The record has no caller that read only an older version.' : undefined}
+empty={(report.current_version?.version ?? 0) > 1 ? `No recorded caller${qualifier} has read only an older version.` : undefined}
         hint="These callers have read the secret, but no read of this version is recorded."
         source={select(({ current_version: version }) => version?.not_read_by ?? { items: [], total: 0 })}
         columns={recordedUseColumns}
       />
-      <PagedList title="Who can" source={select(({ can }) => can)} empty="No principal that you may see has access.">
+      <PagedList title="Who can" source={select(({ can }) => can)} empty={`No principal${qualifier} has access.`}>
         {(grants) => (
           <Diagram
             label={`How each principal reaches ${report.display_path}`}
@@ -92,7 +93,7 @@ empty={(report.current_version?.version ?? 0) > 1 ? 'The record has no caller th
       <PagedTable
         title="Who did"
         source={select(({ did }) => did)}
-        empty="No use is recorded in this period."
+        empty={`No use${qualifier} is recorded in this period.`}
         columns={recordedUseColumns}
       />
       <EvidenceNote {...report} />

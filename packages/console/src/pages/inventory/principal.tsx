@@ -134,6 +134,7 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
 
 function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Element {
   const { principal } = report;
+  const qualifier = report.is_restricted ? ' that you may see' : '';
   const isPolicy = principal.kind === 'policy';
   const ruleColumns: Columns<ReportedRule> = {
     Rule: ({ policy, rule }) => <PathLink namespace={policy.namespace} path={rule} />,
@@ -150,13 +151,13 @@ function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Elemen
       <PagedTable
         title="Holds"
         source={select(({ holds }) => holds)}
-        empty={isPolicy || principal.kind === 'group' ? undefined : 'No live credential was found.'}
+        empty={isPolicy || principal.kind === 'group' ? undefined : `No live credential${qualifier} was found.`}
         columns={credentialColumns}
       />
       <PagedTable
         title={isPolicy ? 'Who used it' : 'Has done'}
         source={select(({ did }) => did)}
-        empty="No use is recorded in this period."
+        empty={`No use${qualifier} is recorded in this period.`}
         columns={recordedUseColumns}
       />
       <EvidenceNote {...report} />
