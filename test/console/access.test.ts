@@ -244,14 +244,6 @@ describe('a change', () => {
     expect((await node.data('GET', 'sys/policies/acl/payments'))['policy']).not.toContain('archive');
     expect(await readStatus(tokens['web-1'])).toBe(200);
   });
-
-  browserTest('that names an unknown policy shows a warning', async (page) => {
-    await open(page, '#/access/method/approle/role/reports');
-    await page.getByLabel('Add to Token policies').fill('ordres');
-    await page.keyboard.press('Enter');
-    await press(page, 'Save');
-    await page.getByRole('dialog').getByText('ordres').waitFor();
-  });
 });
 
 describe('a containment', () => {

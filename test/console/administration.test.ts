@@ -69,7 +69,7 @@ const open = async (page: Page, hash: string): Promise<void> => {
 };
 const field = (page: Page, label: string): Locator => page.getByLabel(label, { exact: true });
 const press = (scope: Page | Locator, name: string): Promise<void> =>
-  scope.getByRole('button', { name, exact: true }).press('Enter');
+  scope.getByRole('button', { name, exact: true, disabled: false }).press('Enter');
 const follow = (page: Page, name: string | RegExp): Promise<void> =>
   page.getByRole('link', { name, exact: true }).first().press('Enter');
 
@@ -204,6 +204,8 @@ describe('generated forms', () => {
     expect(await page.locator('input:invalid').count()).toBe(1);
     await field(page, 'Add to Token policies').press('Enter');
     await press(page, 'Create');
+    await page.getByRole('dialog').getByText(/unknown policy.*ops/).waitFor();
+    await press(page, 'Done');
     await follow(page, 'ada');
     await fill(page, { 'Token TTL': '90m' });
     const saving = page.waitForRequest((request) => request.method() === 'POST');

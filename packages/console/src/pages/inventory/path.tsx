@@ -106,7 +106,8 @@ function listChains({ principal, capabilities, conditions, rules }: PathGrant): 
   const note = `can ${capabilities.includes('root') ? 'do everything' : capabilities.join(', ')}`;
   // The diagram already shows the login that an entity needs.
   const warning = formatConditions(conditions.filter((condition) => condition !== 'login'));
-  const leaf = { ...toDiagramNode(principal), note, warning };
+  const isDenied = capabilities.includes('deny');
+  const leaf = { ...toDiagramNode(principal), ...(isDenied ? { warning: 'denied after this login' } : { note, warning }) };
   if (rules.length === 0) return [[leaf]];
   return rules.map((rule) => [
     {
