@@ -272,13 +272,14 @@ describe('a containment', () => {
     await page.getByText('1 open containment').waitFor();
     await write(secret, { data: { key: 'made-up-3' } });
     await follow(page, 'Containments');
+    await page.getByRole('row', { name: '1 to replace, 1 valid elsewhere' }).waitFor();
     await follow(page, 'entity:web-2');
     for (const name of [/^Dismiss spiffe/, /^Dismiss auth\/corp/]) {
       await page.getByRole('button', { name }).click();
       await page.getByLabel('Reason').fill('disk recovered');
       await press(page.getByRole('dialog'), 'Dismiss');
     }
-    await page.getByText('Blocked: nothing remains').waitFor();
+    await page.getByText('Contained: nothing remains').waitFor();
     const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Export incident record')]);
     expect(JSON.parse(await readFile(await download.path(), 'utf8'))).toMatchObject({
       containment: { name: 'entity:web-2', reason: 'stolen disk' },
@@ -306,16 +307,28 @@ describe('a containment', () => {
     await follow(page, 'Contained: see what remains');
   });
 
-  browserTest('starts from a leaked token, which appears in no URL or record', async (page, urls) => {
-    const token = await createToken('finance');
-    await open(page, '#/access/contain/nobody');
-    await press(page, 'Dry run');
-    await page.getByRole('alert').waitFor();
-    await page.getByLabel('Principal or credential').fill(token);
-    await press(page, 'Dry run');
-    await confirm(page, 'Contain');
-    await page.getByText('Revoked: 1 token.').waitFor();
-    expect(await readStatus(token)).toBe(403);
-    expect([...urls, page.url(), await page.content()].join()).not.toContain(token);
-  });
+  browserTest(
+    'starts from a leaked token, keeps it out of URLs, and rotates the account that it read',
+    async (page, urls) => {
+      const account = 'database/static-creds/ledger';
+      const { username } = await node.data('GET', 'database/creds/app');
+      await write('database/config/postgresql', { allowed_roles: 'app,ledger' });
+      await write('database/static-roles/ledger', { db_name: 'postgresql', username, rotation_period: '24h' });
+      await write('sys/policies/acl/ledger', { policy: `path "${account}" { capabilities = ["read"] }` });
+      const token = await createToken('ledger');
+      const { password } = asObject((await node.call('GET', account, { token })).body['data']);
+      await open(page, '#/access/contain/nobody');
+      await press(page, 'Dry run');
+      await page.getByRole('alert').waitFor();
+      await page.getByLabel('Principal or credential').fill(token);
+      await press(page, 'Dry run');
+      await confirm(page, 'Contain');
+      await page.getByText('Revoked: 1 token.').waitFor();
+      expect((await node.call('GET', account, { token })).status).toBe(403);
+      await confirm(page, 'Rotate static accounts');
+      await page.getByText('Contained: nothing remains').waitFor();
+      expect((await node.data('GET', account))['password']).not.toBe(password);
+      expect([...urls, page.url(), await page.content()].join()).not.toContain(token);
+    },
+  );
 });

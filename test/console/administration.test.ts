@@ -204,7 +204,10 @@ describe('generated forms', () => {
     expect(await page.locator('input:invalid').count()).toBe(1);
     await field(page, 'Add to Token policies').press('Enter');
     await press(page, 'Create');
-    await page.getByRole('dialog').getByText(/unknown policy.*ops/).waitFor();
+    await page
+      .getByRole('dialog')
+      .getByText(/unknown policy.*ops/)
+      .waitFor();
     await press(page, 'Done');
     await follow(page, 'ada');
     await fill(page, { 'Token TTL': '90m' });

@@ -28,7 +28,7 @@ const documentedShots: readonly Shot[] = [
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
   { name: 'certificates', hash: '#/certificates/pki', ready: 'node-1.example.com' },
-  { name: 'credentials', hash: '#/credentials', ready: 'Leases', prepare: getCredentials },
+  { name: 'credentials', hash: '#/credentials?below=database/', ready: 'Leases', prepare: getCredentials },
   { name: 'form', hash: '#/engines/database/roles/app', ready: 'Cluster file', prepare: showClusterFile },
   { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
   { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },

@@ -219,7 +219,8 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
     <tr>
       <td class="timestamp" title={`${asString(request['time'])}, request ${asString(request['request_id'])}`}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
-<p class="muted">{asString(request['node'])}</p></td>
+        <p class="muted">{asString(request['node'])}</p>
+      </td>
       <UserCell request={request} />
       <td>{asString(request['operation'])}</td>
       <td class="mono path">
@@ -255,7 +256,9 @@ function UserCell({ request }: { readonly request: JsonObject }): JSX.Element {
           />
         </>
       )}
-<p class="muted">{field('role') === '' ? '' : `role ${field('role')}, `}from {field('remote_address')}</p>
+      <p class="muted">
+        {field('role') === '' ? '' : `role ${field('role')}, `}from {field('remote_address')}
+      </p>
     </td>
   );
 }

@@ -11,7 +11,8 @@ export function EvidenceNote({ evidence, notes }: Pick<Report, 'evidence' | 'not
   return (
     <div class={isComplete ? 'evidence' : 'evidence late'} role="note" aria-label="Evidence">
       <p>
-        Based on the uses recorded in the {formatDuration(periodMs)} from {formatRange(evidence.period_start, evidence.period_end)}
+        Based on the uses recorded in the {formatDuration(periodMs)} from{' '}
+        {formatRange(evidence.period_start, evidence.period_end)}
         {isComplete ? ', without gaps' : ''}. A use can be up to an hour later than shown.
       </p>
       {isComplete ? null : (

@@ -1,7 +1,7 @@
 import type { ObjectReference } from '@lockstep/contract/access-reports';
 import type { Containment } from '@lockstep/contract/containment-reports';
 import type { JSX } from 'preact';
-import { listContainments } from '../../api/containment.ts';
+import { callContainment, listContainments } from '../../api/containment.ts';
 import { normalizeNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -11,13 +11,12 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { RelativeTime } from '../../components/time.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
+import { summarizeStatus } from './lists.tsx';
 
 export const containmentBreadcrumbs: readonly Link[] = [
   { name: 'Access', href: buildLink('access') },
   { name: 'Containments', href: buildLink('access', ['containments']) },
 ];
-
-const stateTexts = { ending: 'Blocked; revoking credentials', contained: 'Blocked', released: 'Released' };
 
 const columns: Columns<Containment> = {
   Principal: ({ id, name, reason }) => (
@@ -28,7 +27,7 @@ const columns: Columns<Containment> = {
       <p class="muted">{reason}</p>
     </>
   ),
-  State: ({ state }) => stateTexts[state],
+  State: (containment) => <StateSummary {...containment} />,
   Contained: ({ contained_time: time, contained_by: author }) => (
     <>
       <RelativeTime time={time} /> <small>by {author}</small>
@@ -50,13 +49,29 @@ export function ContainmentsPage(): JSX.Element {
         {(items) => (
           <PagedTable
             title="In this namespace"
-            hint="Open a containment to see what remains."
             empty="No principal has been contained."
             source={{ items, total: items.length }}
             columns={columns}
           />
         )}
       </QueryResult>
+    </>
+  );
+}
+
+function StateSummary({ id, state }: Containment): JSX.Element {
+  const { request } = useSession();
+  const [query] = useQuery(
+    id,
+    async () => (await callContainment(request, 'status', { principal: id, limit: 1 })).data,
+  );
+  return (
+    <>
+      {state === 'released' ? 'Released' : 'Contained'}
+      {query.kind === 'failed' ? <p class="muted">Not checked: {query.error.message}</p> : null}
+      {query.kind === 'loaded' ? (
+        <p class={query.value.is_resolved ? 'muted' : 'muted caution'}>{summarizeStatus(query.value)}</p>
+      ) : null}
     </>
   );
 }

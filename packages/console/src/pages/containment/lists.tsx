@@ -1,6 +1,7 @@
 // The lists that a dry run and a containment's status have in common.
 import type {
   ContainmentLists,
+  ContainmentStatus,
   CredentialCounts,
   CredentialList,
   RemainingItem,
@@ -11,7 +12,7 @@ import { useSession } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { RelativeTime } from '../../components/time.tsx';
 import { credentialColumns } from '../../reports/credentials.tsx';
-import { PathLink } from '../../reports/links.tsx';
+import { PathLink, PrincipalLink } from '../../reports/links.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 
 const remainingLists = [
@@ -51,10 +52,19 @@ export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps
 }
 
 export function ItemSummary(item: RemainingItem): JSX.Element {
-  const { last_used: lastUsed, valid_until: validUntil } = item;
+  const { last_used: lastUsed, valid_until: validUntil, path } = item;
+  const namespace = joinNamespace(useSession().namespace, item.namespace);
+  // A user's report leads to the form that replaces the password.
+  const isUser = item.kind === 'login' && /\/users\/[^/]+$/.test(path);
   return (
     <>
-      <PathLink namespace={joinNamespace(useSession().namespace, item.namespace)} path={item.path} />
+      {isUser ? (
+        <code>
+          <PrincipalLink namespace={namespace} path={path} name={path} />
+        </code>
+      ) : (
+        <PathLink namespace={namespace} path={path} />
+      )}
       <p class="notes muted">
         {item.is_certain ? null : <span class="caution">possibly used</span>}
         {lastUsed === null ? null : (
@@ -105,7 +115,10 @@ const credentialNouns = [
 
 export function formatCredentialCounts(counts: CredentialCounts): string {
   const present = credentialNouns.filter(([kind]) => counts[kind] > 0);
-  return present.map(([kind, noun]) => formatCount(counts[kind], noun)).join(', ') || 'no stored credential';
+  return (
+    new Intl.ListFormat('en-GB').format(present.map(([kind, noun]) => formatCount(counts[kind], noun))) ||
+    'no stored credential'
+  );
 }
 
 /** States why the lists may be incomplete, and the limits of the containment. */
@@ -130,4 +143,21 @@ export function Limits(props: {
       {props.children}
     </div>
   );
+}
+
+/** Says what remains, such as `2 to replace, 1 to review`. */
+export function summarizeStatus(status: ContainmentStatus): string {
+  if (status.is_resolved) return 'nothing remains';
+  const { containment, evidence } = status;
+  const counts = {
+    'to replace': status.replace,
+    'valid elsewhere': status.valid_elsewhere,
+    'to review': status.review,
+  };
+  const parts = [
+    ...(containment.state === 'ending' ? ['revoking credentials'] : []),
+    ...Object.entries(counts).flatMap(([text, { total }]) => (total === 0 ? [] : `${total.toLocaleString()} ${text}`)),
+    ...(evidence.is_complete || evidence.is_dismissed ? [] : ['incomplete evidence']),
+  ];
+  return parts.join(', ') || 'not resolved';
 }

@@ -17,7 +17,14 @@ import { formatLocalTime, RelativeTime } from '../../components/time.tsx';
 import { getEntityPath, PrincipalLink } from '../../reports/links.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { containmentBreadcrumbs } from './containments.tsx';
-import { CredentialTable, formatCredentialCounts, ItemSummary, Limits, RemainingLists } from './lists.tsx';
+import {
+  CredentialTable,
+  formatCredentialCounts,
+  ItemSummary,
+  Limits,
+  RemainingLists,
+  summarizeStatus,
+} from './lists.tsx';
 
 const [endingPollIntervalMs, idlePollIntervalMs] = [2_000, 60_000];
 
@@ -59,22 +66,9 @@ interface StatusProps {
 }
 
 function Header({ status: { containment, replace }, onChange }: StatusProps): JSX.Element {
-  const { request, namespace, permissions } = useSession();
+  const { request, permissions } = useSession();
   const { id: principal, name, state } = containment;
-  const [errorMessage, setErrorMessage] = useState('');
   const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const exportRecord = async (): Promise<void> => {
-    setErrorMessage('');
-    const record = {
-      exported_time: new Date().toISOString(),
-      namespace,
-      ...(await readWholeStatus(request, principal)),
-    };
-    downloadFile(
-      `incident-${name}.json`,
-      new Blob([JSON.stringify(record, undefined, 2)], { type: 'application/json' }),
-    );
-  };
   const rotate = async (): Promise<void> => {
     const { data, warnings: others } = await callContainment(request, 'rotate', { principal });
     const untried =
@@ -107,16 +101,38 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
               The principal can log in again. Its earlier credentials stay refused.
             </ConfirmButton>
           ) : null}
-          <button
-            type="button"
-            onClick={() => void exportRecord().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
-          >
-            Export incident record
-          </button>
+          <ExportButton {...containment} />
         </span>
       </header>
-      <ErrorMessage text={errorMessage} />
       <Warnings warnings={warnings} />
+    </>
+  );
+}
+
+function ExportButton({ id: principal, name }: Containment): JSX.Element {
+  const { request, namespace } = useSession();
+  const [errorMessage, setErrorMessage] = useState('');
+  const exportRecord = async (): Promise<void> => {
+    setErrorMessage('');
+    const record = {
+      exported_time: new Date().toISOString(),
+      namespace,
+      ...(await readWholeStatus(request, principal)),
+    };
+    downloadFile(
+      `incident-${name}.json`,
+      new Blob([JSON.stringify(record, undefined, 2)], { type: 'application/json' }),
+    );
+  };
+  return (
+    <>
+      <button
+        type="button"
+        onClick={() => void exportRecord().catch((error: unknown) => setErrorMessage(toApiError(error).message))}
+      >
+        Export incident record
+      </button>
+      <ErrorMessage text={errorMessage} />
     </>
   );
 }
@@ -156,30 +172,13 @@ function Progress(status: ContainmentStatus): JSX.Element {
   return (
     <div class={status.is_resolved ? 'verdict' : 'verdict late'} role="status">
       <strong>
-        {state === 'released' ? 'Released' : 'Blocked'}: {summarizeStatus(status)}
+        {state === 'released' ? 'Released' : 'Contained'}: {summarizeStatus(status)}
       </strong>
       <p>
         Revoked{state === 'ending' ? ' or being revoked' : ''}: {formatCredentialCounts(status.revoked)}.
       </p>
     </div>
   );
-}
-
-/** Says what remains, such as `2 to replace, 1 to review`. */
-export function summarizeStatus(status: ContainmentStatus): string {
-  if (status.is_resolved) return 'nothing remains';
-  const { containment, evidence } = status;
-  const counts = {
-    'to replace': status.replace,
-    'valid elsewhere': status.valid_elsewhere,
-    'to review': status.review,
-  };
-  const parts = [
-    ...(containment.state === 'ending' ? ['revoking credentials'] : []),
-    ...Object.entries(counts).flatMap(([text, { total }]) => (total === 0 ? [] : `${total.toLocaleString()} ${text}`)),
-    ...(evidence.is_complete || evidence.is_dismissed ? [] : ['incomplete evidence']),
-  ];
-  return parts.join(', ') || 'not resolved';
 }
 
 function Lists({ status, onChange }: StatusProps): JSX.Element {
@@ -198,7 +197,9 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
   return (
     <>
       <Limits lists={status}>
-        {evidence.is_complete || evidence.is_dismissed ? null : renderDismiss('evidence', 'the incomplete evidence')}
+        {evidence.is_complete || evidence.is_dismissed || status.scan_time === null
+          ? null
+          : renderDismiss('evidence', 'the incomplete evidence')}
       </Limits>
       <CredentialTable title="Ending" list={status.ending} />
       <RemainingLists

@@ -9,7 +9,7 @@ import { listDueSecrets, rotationNoticeDays } from '../inventory/rotations.tsx';
 import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
 import type { Check, Finding } from './checks.ts';
 import { callContainment, listContainments } from '../../api/containment.ts';
-import { summarizeStatus } from '../containment/status.tsx';
+import { summarizeStatus } from '../containment/lists.tsx';
 
 /** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
 const unusedReportAgeMsMax = 15 * 60_000;

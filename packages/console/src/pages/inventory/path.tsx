@@ -76,7 +76,11 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
     <>
       <PagedTable
         title={`Who has not read version ${report.current_version?.version}`}
-empty={(report.current_version?.version ?? 0) > 1 ? `No recorded caller${qualifier} has read only an older version.` : undefined}
+        empty={
+          (report.current_version?.version ?? 0) > 1
+            ? `No recorded caller${qualifier} has read only an older version.`
+            : undefined
+        }
         hint="These callers have read the secret, but no read of this version is recorded."
         source={select(({ current_version: version }) => version?.not_read_by ?? { items: [], total: 0 })}
         columns={recordedUseColumns}
@@ -107,7 +111,10 @@ function listChains({ principal, capabilities, conditions, rules }: PathGrant): 
   // The diagram already shows the login that an entity needs.
   const warning = formatConditions(conditions.filter((condition) => condition !== 'login'));
   const isDenied = capabilities.includes('deny');
-  const leaf = { ...toDiagramNode(principal), ...(isDenied ? { warning: 'denied after this login' } : { note, warning }) };
+  const leaf = {
+    ...toDiagramNode(principal),
+    ...(isDenied ? { warning: 'denied after this login' } : { note, warning }),
+  };
   if (rules.length === 0) return [[leaf]];
   return rules.map((rule) => [
     {

@@ -144,7 +144,13 @@ function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Elemen
         <p class="muted">{formatConditions(conditions.filter((condition) => condition !== 'login'))}</p>
       </>
     ),
-...(isPolicy ? {} : {Through: (rule: ReportedRule) => <ObjectChain objects={[...listIntermediaries(principal, rule), rule.policy]} />}),
+    ...(isPolicy
+      ? {}
+      : {
+          Through: (rule: ReportedRule) => (
+            <ObjectChain objects={[...listIntermediaries(principal, rule), rule.policy]} />
+          ),
+        }),
   };
   return (
     <>
