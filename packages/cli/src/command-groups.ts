@@ -209,6 +209,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ connect }) => (await import('./commands/access.ts')).buildAccessCommand(connect),
   },
   {
+    names: ['contain'],
+    section: 'access',
+    load: async ({ connect }) => (await import('./commands/contain.ts')).buildContainCommand(connect),
+  },
+  {
     names: ['audit'],
     section: 'diagnose',
     load: async ({ connect, terminal, exitWith }) =>

@@ -59,7 +59,7 @@ const commandsByFixedFormat = {
     'agent( validate| revoke)?|context (set|use|delete)',
     '(operator raft )?snapshot (backup|test)',
   ),
-  json: matchCommands('(config )?schema|audit heads'),
+  json: matchCommands('(config )?schema|audit heads|contain export'),
   yaml: matchCommands('export'),
 };
 

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
-import type { ApiClient } from '../api.ts';
+import type { ApiClient, NodeResponse } from '../api.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 
 /** The server's limit for one page. */
@@ -19,11 +19,9 @@ interface ReportQuery {
 /** Reads a report whose JSON has the type `T`, and joins its pages. */
 export async function readReport<T extends JsonObject>(api: ApiClient, query: ReportQuery): Promise<T> {
   const { operation, path, fields, limit } = query;
-  const readPage = async (offset: number): Promise<JsonObject> => {
+  const readPage = async (offset: number): Promise<T> => {
     const range = { offset, limit: Math.min(limit - offset, pageItemsMax) };
-    const { data } = await api.forLookup().call(operation, path, { ...fields, ...range });
-    if (data === undefined) throw new CliError(remoteErrorExitCode, `${path} returned no report`);
-    return data;
+    return decodeReport(await api.forLookup().call(operation, path, { ...fields, ...range }));
   };
   const report = await readPage(0);
   const lists = listPages(report);
@@ -31,7 +29,13 @@ export async function readReport<T extends JsonObject>(api: ApiClient, query: Re
   for (let offset = pageItemsMax; offset < end; offset += pageItemsMax)
     for (const { key, items } of listPages(await readPage(offset)))
       lists.find((list) => list.key === key)?.items.push(...items);
-  return report as T;
+  return report;
+}
+
+/** Returns a response's data as a type that the server and the CLI share. */
+export function decodeReport<T extends JsonObject>({ data }: NodeResponse): T {
+  if (data === undefined) throw new CliError(remoteErrorExitCode, 'the response has no data');
+  return data as T;
 }
 
 /** Reports whether a list in `report` has more items than were read. */
@@ -46,7 +50,8 @@ interface FoundPage {
 }
 
 function listPages(value: unknown, key = ''): readonly FoundPage[] {
-  if (!isJsonObject(value)) return [];
+  // A list with `counts` is a sample of credentials, and has no further pages.
+  if (!isJsonObject(value) || 'counts' in value) return [];
   const { items, total } = value;
   if (Array.isArray(items) && typeof total === 'number') return [{ key, items, total }];
   return Object.entries(value).flatMap(([name, inner]) => listPages(inner, `${key}/${name}`));

@@ -6,7 +6,7 @@ import { CliError } from '../failure.ts';
 import { listGlobalOptions } from '../global-options.ts';
 import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { listApiPaths, listKeys, listKvPaths, listMounts } from './remote-names.ts';
+import { listApiPaths, listContainedNames, listKeys, listKvPaths, listMounts } from './remote-names.ts';
 
 /** The default timeout of a request. The shell does not accept input while it waits for candidates. */
 const timeoutDefault = '2s';
@@ -121,6 +121,8 @@ async function listArgumentValues(
   const api = createApiClient(resolveClientSettings(options, { ...terminal, environment })).forLookup();
   if (/^(read|write|patch|list|scan|delete|path-help)$/.test(path)) return await listApiPaths(api, current);
   if (path.startsWith('kv ') || path === 'access outdated') return await listKvPaths(api, current, options.mount);
+  if (argument.name() === 'principal') return await listKeys(api, 'identity/entity/name');
+  if (argument.name() === 'containment') return await listContainedNames(api);
   if (path === 'access show')
     return (await Promise.all([listKvPaths(api, current), listKeys(api, 'identity/entity/name')])).flat();
   if (/^(policy (read|write|delete)|access tighten)$/.test(path)) return await listKeys(api, 'sys/policies/acl');

@@ -1,6 +1,7 @@
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
+import { listContainments } from '../containment/requests.ts';
 import { CliError } from '../failure.ts';
 
 interface Mount {
@@ -52,6 +53,10 @@ export async function listMounts(api: ApiClient): Promise<readonly Mount[]> {
 
 export async function listKeys(api: ApiClient, path: string): Promise<readonly string[]> {
   return getStringArrayField(await tryCall(api, 'list', path), 'keys').filter(isPrintable);
+}
+
+export async function listContainedNames(api: ApiClient): Promise<readonly string[]> {
+  return (await listContainments(api)).map(({ name }) => name).filter(isPrintable);
 }
 
 /** Other users choose the names, so a name could otherwise send control sequences to the terminal. */

@@ -23,10 +23,12 @@ export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPl
   for (const resource of kept) terminal.print(formatKeptResource(resource));
   for (const row of deletions) terminal.print(formatRow(row));
   if (impact !== undefined) terminal.print(`\n${formatImpact(impact, steps)}`);
+  if ([...plan.contained.values()].includes(null))
+    terminal.print('Containments: not checked, because sys/containment could not be read; it needs sudo.\n');
   terminal.print(formatTotals({ steps, kept }));
 }
 
-function toRow({ sensitiveFields, impact }: ReviewedPlan, step: PlanStep, index: number) {
+function toRow({ sensitiveFields, impact, contained }: ReviewedPlan, step: PlanStep, index: number) {
   const sensitive = sensitiveFields.get(step);
   const { kind, differences, loses, obstacles = [] } = step;
   return {
@@ -38,6 +40,7 @@ function toRow({ sensitiveFields, impact }: ReviewedPlan, step: PlanStep, index:
     ...(loses === undefined ? {} : { loses }),
     ...(obstacles.length === 0 ? {} : { impossible: obstacles }),
     ...(step.reenables === true ? { reenables: true } : {}),
+    containment: contained.get(step),
     ...(impact === undefined ? {} : { impact: toStepImpact(impact, index) }),
   };
 }
@@ -60,10 +63,21 @@ function toKeptRow(resource: KeptResource) {
   return { path: getFullPath(resource), change: 'keep', fields: [], reason, grants_policies: grantsPolicies };
 }
 
-function formatRow({ path, change, fields, loses, reenables, impossible = [] }: ReturnType<typeof toRow>): string {
+function formatRow({
+  path,
+  change,
+  fields,
+  loses,
+  reenables,
+  containment,
+  impossible = [],
+}: ReturnType<typeof toRow>): string {
   return [
     `${reenables === true ? '!' : signs[change]} ${path}\n`,
     reenables === true ? reenableWarning : '',
+    containment
+      ? `    CONTAINED: it stays blocked after this change. See lockstep contain status ${containment.id}.\n`
+      : '',
     ...fields.map((item) =>
       'wanted' in item
         ? formatFieldChange(item.field, { now: item.now ?? null, wanted: item.wanted ?? null })

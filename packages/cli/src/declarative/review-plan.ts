@@ -1,6 +1,7 @@
 import { type Change, type Impact, readImpact } from '../access/impact.ts';
 import { resolveLimit } from '../access/report-command.ts';
 import type { CommandSession } from '../command.ts';
+import { type ContainedSteps, findContainedSteps } from './contained-steps.ts';
 import type { Plan, PlanStep } from './plan.ts';
 import { findSensitiveFields } from './sensitive.ts';
 
@@ -9,6 +10,7 @@ export interface ReviewedPlan extends Plan {
   readonly sensitiveFields: ReadonlyMap<PlanStep, readonly string[]>;
   /** Its changes have the indexes of `steps`. Undefined if it was not requested. */
   readonly impact: Impact | undefined;
+  readonly contained: ContainedSteps;
 }
 
 export async function reviewPlan(session: CommandSession, plan: Plan, checksImpact: boolean): Promise<ReviewedPlan> {
@@ -16,7 +18,7 @@ export async function reviewPlan(session: CommandSession, plan: Plan, checksImpa
   const sensitiveFields = await findSensitiveFields(api, plan.steps);
   const changes = [...sensitiveFields].map(([step, sensitive]) => toChange(step, sensitive));
   const impact = checksImpact && changes.length > 0 ? await readImpact(api, changes, resolveLimit(session)) : undefined;
-  return { ...plan, sensitiveFields, impact };
+  return { ...plan, sensitiveFields, impact, contained: await findContainedSteps(api, plan.steps) };
 }
 
 function toChange(

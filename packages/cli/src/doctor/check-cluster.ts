@@ -4,6 +4,7 @@ import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { diagnoseCluster } from './cluster.ts';
+import { checkContainments } from './containments.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
@@ -48,6 +49,7 @@ export async function checkCluster(
       }),
       ...(await checkRegions(api, members)),
       ...(await checkAuthorities(api, new Date())),
+      ...(await checkContainments(api)),
       ...(await checkSecretRotations(api)),
     ];
   } catch (error) {

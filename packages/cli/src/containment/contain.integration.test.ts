@@ -1,0 +1,108 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ClusterFileHarness, openClusterFileHarness } from '../declarative/cluster-file.fixture.ts';
+
+let cluster: ClusterFileHarness;
+
+async function succeed(line: string, content?: object, token?: string): Promise<string> {
+  const { code, out, err } = await cluster.lockstep(line, content, token);
+  expect(code, out + err).toBe(0);
+  return out;
+}
+
+const isValid = async (token: string) =>
+  (await cluster.node.call('GET', 'auth/token/lookup-self', { token })).status === 200;
+
+/** Creates an administrator who has read a secret and created an orphan token. */
+async function createPerson(name: string) {
+  await succeed('apply', {
+    objects: { [`auth/userpass/users/${name}`]: { password: 'password', token_policies: ['admin'] } },
+    identity: { [`entities/${name}`]: { aliases: { userpass: name } } },
+    secrets: { [`secret/${name}`]: { key: 'old' } },
+  });
+  const token = await succeed(`write -field=token auth/userpass/login/${name} password=password`);
+  await succeed(`kv get secret/${name}`, undefined, token);
+  return { token, orphan: await succeed('token create -orphan -field=token', undefined, token) };
+}
+
+beforeAll(async () => {
+  cluster = await openClusterFileHarness();
+  await succeed('apply', {
+    mounts: { secret: { type: 'kv-v2' } },
+    auth: { userpass: { type: 'userpass' } },
+    policies: {
+      admin: 'path "*" { capabilities = ["create", "read", "update", "sudo"] }',
+      planner: 'path "*" { capabilities = ["read"] }',
+    },
+  });
+});
+afterAll(() => cluster?.close());
+
+test('changes nothing in a dry run, without confirmation, or for a wrong name', async () => {
+  const { token, orphan } = await createPerson('ann');
+  expect(await succeed('contain -dry-run ann')).toMatch(/^This would block entity:ann, and revoke 2 tokens/);
+  expect(await succeed('contain offboard -dry-run ann')).toContain('It would spare 1 token.');
+  for (const [line, code, message] of [
+    ['contain ann', 1, 'revoke 1 credential that others may be using'],
+    ['contain -yes anne', 2, 'has that name'],
+    ['contain -yes -since=soon ann', 2, 'since'],
+    ['contain -yes -rotate -no-wait ann', 1, 'cannot be used with'],
+    [`contain offboard ${token}`, 1, 'not a person'],
+    ['contain status ann', 1, 'no containment'],
+  ] as const)
+    expect(await cluster.lockstep(line)).toEqual({ code, out: '', err: expect.stringContaining(message) });
+  expect((await cluster.lockstep('contain ann', undefined, token)).err).toContain('own token');
+  expect([await isValid(token), await isValid(orphan)]).toEqual([true, true]);
+  expect(await succeed('contain status')).toBe('0 open containments in the root namespace.\n');
+});
+
+test('status and doctor report a containment until nothing remains, also after its release', async () => {
+  const { token, orphan } = await createPerson('bob');
+  expect(await succeed('contain -yes -rotate -reason=stolen bob')).toMatch(
+    /^entity:bob is blocked. Remaining: 2 to replace/,
+  );
+  expect([await isValid(token), await isValid(orphan)]).toEqual([false, false]);
+  expect(await succeed('__complete contain status entity:')).toBe('entity:bob\n');
+  await succeed('write auth/userpass/users/bob password=replaced');
+  await succeed('contain release bob');
+  for (const line of ['contain status bob', 'contain status'])
+    expect(await cluster.lockstep(line)).toMatchObject({ code: 2, out: expect.stringContaining('1 to replace') });
+  expect((await cluster.lockstep('doctor')).out).toContain('the containment of entity:bob is open: 1 to replace');
+  await succeed('contain dismiss -reason=public bob secret/bob');
+  await succeed('contain status');
+  expect((await cluster.lockstep('doctor')).out).not.toContain('containment');
+  expect(JSON.parse(await succeed('contain export bob'))).toMatchObject({
+    containment: { reason: 'stolen', state: 'released' },
+    dismissed: { items: [{ path: 'secret/data/bob', reason: 'public' }] },
+  });
+});
+
+test('status exits with 3 until incomplete evidence is accepted', async () => {
+  // The uses of a deleted child of a token without an entity cannot be attributed.
+  await cluster.write('sys/policies/acl/parent', { policy: 'path "auth/token/create" { capabilities = ["update"] }' });
+  const token = await succeed('token create -policy=parent -field=token');
+  await succeed('token create', undefined, token);
+  expect(await succeed(`contain ${token}`)).not.toContain(token);
+  const out = expect.stringMatching(/^.*the evidence is incomplete/);
+  expect(await cluster.lockstep(`contain status ${token}`)).toMatchObject({ code: 3, out });
+  await succeed(`contain dismiss ${token} evidence`);
+  expect(await cluster.lockstep(`contain status ${token}`)).toMatchObject({ code: 0, out });
+});
+
+test('a plan marks an offboarded person, and apply does not let them log in', async () => {
+  const { orphan } = await createPerson('eve');
+  await succeed('contain offboard eve');
+  expect(await isValid(orphan)).toBe(true);
+  await succeed('delete auth/userpass/users/eve');
+  const file = { objects: { 'auth/userpass/users/Eve': { password: 'password' } } };
+  const planner = await succeed('token create -policy=planner -field=token');
+  expect(await succeed('plan', file, planner)).toMatch(/^Impact: not checked.*\nContainments: not checked/m);
+  expect(JSON.parse(await succeed('plan -format=json', file))).toMatchObject([{ containment: { name: 'entity:eve' } }]);
+  expect(await succeed('apply', file)).toMatch(/^\+ auth\/userpass\/users\/Eve\n +CONTAINED/);
+  expect((await cluster.lockstep('write auth/userpass/login/eve password=password')).code).toBe(2);
+});
+
+test('says that the block is in place when it has ended its own token', async () => {
+  const { token } = await createPerson('joe');
+  const result = await cluster.lockstep('contain -yes -force joe', undefined, token);
+  expect(result).toMatchObject({ code: 2, err: expect.stringContaining('entity:joe is blocked, but') });
+});
