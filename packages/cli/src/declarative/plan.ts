@@ -39,6 +39,9 @@ export interface Plan {
   readonly kept: readonly KeptResource[];
 }
 
+/** Hides the round trips of a large file, without loading the node like many clients. */
+const concurrentReadsMax = 8;
+
 const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = {
   mount: mountResourceHandler,
   audit: auditDeviceHandler,
@@ -117,12 +120,18 @@ async function planNamespace(
 ): Promise<readonly PlanStep[]> {
   const steps: PlanStep[] = [];
   const planned: string[] = [];
+  const reading: Promise<PlanStep | undefined>[] = [];
   for (const resource of resources) {
     // A resource cannot exist yet if its mount is still to be created.
     const isNew = isNewNamespace || planned.some((mount) => `${resource.path}/`.startsWith(mount));
-    const step = await planResource(api, resource, isNew);
-    if (step !== undefined) steps.push({ ...step, namespace: resource.namespace ?? '' });
-    if (step?.kind === 'create' && resource.kind === 'mount') planned.push(getMountPath(resource));
+    reading.push(planResource(api, resource, isNew));
+    if (reading.length < concurrentReadsMax && resource.kind !== 'mount' && resource !== resources.at(-1)) continue;
+    // Wait for all reads, so that the error is always that of the first resource.
+    await Promise.allSettled(reading);
+    for (const step of await Promise.all(reading.splice(0))) {
+      if (step !== undefined) steps.push({ ...step, namespace: resource.namespace ?? '' });
+      if (step?.kind === 'create' && step.declared?.kind === 'mount') planned.push(getMountPath(step.declared));
+    }
   }
   return steps;
 }
