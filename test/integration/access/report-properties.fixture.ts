@@ -12,15 +12,30 @@ const workloads = ['ann', 'bob', 'cy'];
 const policies = ['p0', 'p1', 'p2', 'p3'];
 const secrets = ['a/x', 'a/y', 'b/ann'];
 const patterns = [
-  ...['*', '*', 'kv/*', 'kv/data/*', 'kv/data/a/*', 'kv/data/+/x', 'kv/+/a/*', 'kv/data/a/x', 'kv/data/A/y'],
-  ...['kv/metadata/a', 'kv/data/b/{{identity.entity.name}}', 'sub/*', 'sub/kv/data/a/*'],
-  ...['sys/policy/*', 'sys/policies/acl/*'],
+  '*',
+  '*',
+  'kv/*',
+  'kv/data/*',
+  'kv/data/a/*',
+  'kv/data/+/x',
+  'kv/+/a/*',
+  'kv/data/a/x',
+  'kv/data/A/y',
+  'kv/metadata/a',
+  'kv/data/b/{{identity.entity.name}}',
+  'sub/*',
+  'sub/kv/data/a/*',
+  'sys/policy/*',
+  'sys/policies/acl/*',
 ];
 const capabilitySets = [['read'], ['read'], ['read', 'list'], ['read', 'list', 'update'], ['update'], ['deny'], []];
 /** Requests as `CAPABILITY PATH`. `sys/policy` is an alias of `sys/policies/acl`. */
 const probes = [
   ...secrets.map((name) => `read kv/data/${name}`),
-  ...['read sub/kv/data/a/x', 'read sys/policy/default', 'list kv/metadata/a', 'update kv/undelete/a/x'],
+  'read sub/kv/data/a/x',
+  'read sys/policy/default',
+  'list kv/metadata/a',
+  'update kv/undelete/a/x',
 ];
 
 interface World {
