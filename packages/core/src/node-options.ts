@@ -91,6 +91,8 @@ export interface NodeOptions {
 
 /** Extends `Consensus` with controls for the process that runs the node. */
 export interface ConsensusNode extends Consensus {
+  /** Keeps transactions in this leader's queue until the result is disposed. Their deadlines still apply. */
+  readonly holdTransactions: () => Disposable;
   /** Resumes applying entries, for example after unseal. */
   readonly resumeApply: () => void;
   /** Starts an election immediately, unless the node could not start one after an election timeout. */

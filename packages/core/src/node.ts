@@ -15,6 +15,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
   node.begin();
   return {
     propose: (transaction, done, flags) => node.proposals.propose(transaction, done, flags?.allowedWhenDiskFull),
+    holdTransactions: () => node.proposals.hold(),
     readIndex: (done) => node.reads.readIndex(done),
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),

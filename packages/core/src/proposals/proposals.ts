@@ -71,6 +71,7 @@ export class ProposalQueue {
    */
   #refusedBy: NodeId | undefined;
   #isClosed = false;
+  #holds = 0;
   unknownCount = 0;
   forwardedTotal = 0;
 
@@ -128,6 +129,17 @@ export class ProposalQueue {
     }
   }
 
+  /** See `ConsensusNode.holdTransactions`. */
+  hold(): Disposable {
+    this.#holds++;
+    return {
+      [Symbol.dispose]: () => {
+        this.#holds--;
+        this.#options.wake();
+      },
+    };
+  }
+
   /** Handles the leader's response to a forwarded batch. */
   handleResponse(id: number, outcome: PeerOutcome): void {
     const forwarded = this.#takeForwarded(id);
@@ -159,7 +171,7 @@ export class ProposalQueue {
       // Append nothing while the disk is stalled, because new entries would only wait behind the stalled write.
       else if (this.#options.disk.isStalled) return;
       else if (this.#options.machine.encoder() === undefined) this.#refuseAll('sealed');
-      else if (leadership.isReady()) this.#append();
+      else if (leadership.isReady() && this.#holds === 0) this.#append();
       return;
     }
     this.#refusePeers('no-leader');

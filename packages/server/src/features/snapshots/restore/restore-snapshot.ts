@@ -313,14 +313,23 @@ export class SnapshotRestorer {
     readonly needsShares: boolean;
     readonly request: RestoreRequest;
   }): Promise<LogIndex> {
-    const { host } = this.#deps;
+    const { host, consensus } = this.#deps;
     const { id, saved, seal, needsShares } = options;
     const time = await this.#chooseTime(saved, options.request);
+    // A containment that entered the log after these are saved, and before the restore, would be acknowledged and lost.
+    using held = new DisposableStack();
+    held.use(consensus.holdTransactions());
+    const { lastIndex, term } = consensus.status().raft;
+    await this.#waitUntilApplied(lastIndex);
     const { containments, carried } = await saveContainments(host);
     this.#requireReady();
+    if (consensus.status().raft.term !== term)
+      throw new LockstepError('no-leader', 'the leader has changed; nothing was restored, try again');
     const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved), containments: carried };
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
-    const index = await this.#propose(data, needsShares);
+    const proposed = this.#propose(data, needsShares);
+    held.dispose();
+    const index = await proposed;
     if (needsShares || carried === undefined) return index;
     // If this fails, the leader's scanner writes the containments back without their names.
     await writeContainmentsBack(host, containments).catch((error: unknown) => {
@@ -329,6 +338,17 @@ export class SnapshotRestorer {
     return index;
   }
 
+  #waitUntilApplied(index: LogIndex): Promise<void> {
+    const { pendingWrites } = this.#deps;
+    return pendingWrites.waits.until<void>(
+      performance.now() + requestDeadlineMs,
+      (resolve) => pendingWrites.whenApplied(index, resolve),
+      (_, reject) =>
+        reject(new LockstepError('unavailable', 'earlier writes did not commit; nothing was restored, try again')),
+    );
+  }
+
+  /** Appends the entry before it returns, and resolves when the restore has taken effect. */
   async #propose(data: Uint8Array, needsShares: boolean): Promise<LogIndex> {
     const { consensus, pendingWrites } = this.#deps;
     const unknown = new LockstepError(
