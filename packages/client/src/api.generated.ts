@@ -2988,6 +2988,7 @@ export interface GetContainmentStatusResponse {
   readonly dismissed: JsonObject;
   readonly evidence: JsonObject;
   readonly notes: readonly string[];
+  readonly closed: JsonObject;
 }
 
 /** Times are in RFC 3339 format. */

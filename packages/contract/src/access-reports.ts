@@ -92,8 +92,9 @@ export type ReportedUse = {
  * - `constraints`: the rule limits parameters or requires response wrapping.
  * - `login`: the entity has the policy only if it logs in with the role, as it has before.
  * - `stale-token`: the role no longer has the policy, but a live token does.
+ * - `contained`: a containment blocks the entity until it is released.
  */
-export type AccessCondition = 'template' | 'external-group' | 'constraints' | 'login' | 'stale-token';
+export type AccessCondition = 'template' | 'external-group' | 'constraints' | 'login' | 'stale-token' | 'contained';
 
 /** How a principal gets a policy. Without `role` and `groups`, the principal has the policy itself. */
 export type PolicyAssignment = {

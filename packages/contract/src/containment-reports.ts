@@ -140,6 +140,8 @@ export type ContainmentStatus = ContainmentLists & {
   readonly scan_time: string | null;
   /** The credentials that finished scans have found. A scan that a failover interrupts is not counted. */
   readonly revoked: CredentialCounts;
+  /** The items that have left their lists because they were replaced or have expired. */
+  readonly closed: RemainingList;
   readonly dismissed: {
     readonly total: number;
     readonly items: readonly (RemainingItem & {

@@ -64,9 +64,9 @@ describe('routes that return a credential', () => {
     /^(auth\/\w+\/(login|oidc\/)|sys\/(wrapping\/|mfa\/validate|console\/session)|database\/creds\/|pki\/(.*\/)?acme\/)/;
   /** These return a credential without links, and the status lists their path for review. */
   const reviewed =
-    /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/cluster\/invite$)/;
-  /** A code expires within minutes, a role ID alone is usually no credential, and a cubbyhole ends with its token. */
-  const exceptions = /^(totp\/code\/|auth\/approle\/role\/:\w+\/role-id|cubbyhole\/)/;
+    /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/(cluster\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$))/;
+  /** A code expires within minutes, and a cubbyhole ends with its token. No token authorizes the routes below `sys/`. */
+  const exceptions = /^(totp\/code\/|cubbyhole\/|sys\/(init|break-glass|cluster\/(admit|gather))$)/;
   /** The routes of each mount that return no credential. `*` stands for one or more segments. */
   const harmless = {
     'auth/approle': 'role/: role/:/(local-secret-ids|policies|period|token-.*|bind-secret-id|secret-id[-/].*) tidy/*',
@@ -81,10 +81,14 @@ describe('routes that return a credential', () => {
     ssh: '(config|import)/* issuers/import (roles|issuer)/: .*public_key verify lookup',
     transit:
       '(keys|import|config)/* (derive-key|encrypt|rewrap|verify)/: wrapping_key restore hash random cache-config',
-    sys: '(access|audit.*|auth|capabilities.*|cluster|config|containment|decode-token|events|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|storage|tools)(/*)?',
+    sys: 'health leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down time/rewind (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
+    'sys/cluster': 'members promote demote remove transfer leave upgrade join',
+    'sys/storage/raft': 'autopilot/* bootstrap(/*)? compact configuration join snapshot-force',
+    'sys/(generate-root|rekey|rotate)': 'attempt init verify config root',
   };
   const routes = [
     ...features.mounts,
+    { path: 'sys/', engine: features.nodeRoutes },
     ...registeredEngines.map((engine) => ({
       engine,
       path: `${engine.class === 'auth' ? 'auth/' : ''}${engine.kind}/`,
@@ -92,7 +96,7 @@ describe('routes that return a credential', () => {
   ].flatMap(({ path: mount, engine }) =>
     engine.routes
       .filter(({ operation, path, aliasOf }) => ['read', 'write'].includes(operation) && (aliasOf ?? path) === path)
-      .map(({ path }) => ({ engine: mount.slice(0, -1), path, full: mount + path })),
+      .map(({ path, operation }) => ({ engine: mount.slice(0, -1), operation, path, full: mount + path })),
   );
 
   // If this fails, pass on the links (docs/design/containment.md) and add the route above, or list it as harmless.
@@ -101,7 +105,8 @@ describe('routes that return a credential', () => {
       words.replaceAll(':', ':[^/]+').replaceAll('/*', '/.+').replaceAll(' ', '|');
     const known = [...linked.map(([pattern]) => pattern), inherited, exceptions];
     known.push(...Object.entries(harmless).map(([mount, words]) => new RegExp(`^${mount}/(${expand(words)})$`)));
-    const unknown = routes.filter(({ engine, path, full }) => {
+    const unknown = routes.filter(({ engine, operation, path, full }) => {
+      if (reviewed.test(full) && engine === 'sys') return !needsReview('', full, operation);
       if (reviewed.test(full)) return !needsReview(engine, path, 'update');
       return (
         !known.some((pattern) => pattern.test(full)) &&
@@ -109,6 +114,11 @@ describe('routes that return a credential', () => {
       );
     });
     expect(unknown.map(({ full }) => full)).toEqual([]);
+  });
+
+  test('a read of a forwarded mount is listed for review', () => {
+    const paths = ['legacy/data/key', 'system/key', 'sys/mounts', 'auth/token/lookup-self', 'cubbyhole/key'];
+    expect(paths.filter((path) => needsReview('', path, 'read'))).toEqual(['legacy/data/key', 'system/key']);
   });
 
   test('each stored credential leads to the token that requested it', async () => {

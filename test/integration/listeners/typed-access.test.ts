@@ -313,3 +313,18 @@ test('issues database credentials and manages their leases', async (context) => 
     credentials['password'],
   );
 });
+
+test('contains and releases a token', async () => {
+  const service = 'lockstep.sys.v1.ContainmentService';
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const principal: string = JSON.parse(created.text).auth.client_token;
+  await call(`${service}/Contain`, { principal, reason: 'leaked' });
+  expect((await node.call('GET', 'auth/token/lookup-self', { token: principal })).status).toBe(403);
+  await expect.poll(() => call(`${service}/GetContainmentStatus`, { principal })).toMatchObject({ is_resolved: true });
+  await call(`${service}/RotateExposedAccounts`, { principal });
+  await call(`${service}/DismissContainmentItems`, { principal, items: ['evidence'] });
+  await call(`${service}/ReleaseContainment`, { principal });
+  expect(await call(`${service}/ListContainments`, {})).toMatchObject({
+    containments: [{ reason: 'leaked', state: 'released' }],
+  });
+});

@@ -60,6 +60,8 @@ test('sheds the excess writes of one token with 503, stores none of them, and se
       node.call('POST', 'auth/token/renew', { body: { token } }),
     ]);
     expect(others.map(({ status }) => status)).toEqual([200, 200, 200]);
+    expect((await node.call('POST', 'sys/containment/contain', { body: { principal: token } })).status).toBe(200);
+    expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).not.toBe(200);
   });
   const shed = heads.filter((head) => !head.startsWith('HTTP/1.1 204'));
   for (const head of shed) expect(head).toMatch(/^HTTP\/1.1 503.*Subcode: overloaded\r\nRetry-After: 1\r/s);

@@ -75,6 +75,17 @@ export function deriveLoginPrincipal(mount: Pick<MountView, 'namespace' | 'acces
   return derivePrincipal(mount.namespace, 'login', qualified);
 }
 
+/**
+ * Returns the principal of an alias in any mount at one path. A login checks it, but no credential stores it. Its block
+ * therefore outlasts a mount that is disabled and enabled again.
+ */
+export function deriveLoginPathPrincipal(
+  { namespace, path }: Pick<MountView, 'namespace' | 'path'>,
+  name: string,
+): string {
+  return deriveLoginPrincipal({ namespace, accessor: path }, name);
+}
+
 function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
   return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
 }

@@ -169,7 +169,7 @@ function release(connect: SessionFactory): Command {
 }
 
 function exportRecord(connect: SessionFactory): Command {
-  return command('export', 'print a containment as an incident record in JSON, with every open and dismissed item', [
+  return command('export', 'print a containment as an incident record in JSON, with all its items', [
     'lockstep contain export web-1 > incident.json',
   ])
     .argument('<containment>', selectorHelp)

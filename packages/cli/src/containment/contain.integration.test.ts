@@ -72,6 +72,7 @@ test('status and doctor report a containment until nothing remains, also after i
   expect((await cluster.lockstep('doctor')).out).not.toContain('containment');
   expect(JSON.parse(await succeed('contain export bob'))).toMatchObject({
     containment: { reason: 'stolen', state: 'released' },
+    closed: { items: [{ path: 'auth/userpass/users/bob' }] },
     dismissed: { items: [{ path: 'secret/data/bob', reason: 'public' }] },
   });
 });

@@ -61,7 +61,7 @@ export async function readStatusPage(
   return (await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax })).data;
 }
 
-const pagedLists = ['valid_elsewhere', 'replace', 'review', 'dismissed'] as const;
+const pagedLists = ['valid_elsewhere', 'replace', 'review', 'closed', 'dismissed'] as const;
 
 /** Reads a containment's status with all pages of its lists. */
 export async function readWholeStatus(request: Requester, principal: string): Promise<ContainmentStatus> {

@@ -73,6 +73,7 @@ const conditionTexts: { readonly [Condition in AccessCondition]: string } = {
   constraints: 'with constraints',
   login: 'after this login',
   'stale-token': 'until an older token ends',
+  contained: 'if its containment is released',
 };
 
 export function formatConditions(conditions: readonly AccessCondition[]): string {

@@ -1,10 +1,13 @@
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
-import { deriveLoginPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
 import { derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/host-interfaces.ts';
-import type { Scope } from '../../request/scope.ts';
+import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from './credentials.ts';
 
 /**
@@ -30,12 +33,22 @@ export function findHolder(
 /** Returns the principals of an entity: its ID first, then the IDs that were merged into it, and its aliases. */
 export function listEntityPrincipals(host: StateReader, scope: Scope, entity: Entity): readonly string[] {
   const aliases = entity.aliasIds.flatMap((id) => readAlias(getScanState(host, scope.mounts.identity), id) ?? []);
+  const { mounts } = readMountTable(getRoutingState(host, scope.mounts));
   return [
     ...new Set([
       ...[entity.id, ...entity.mergedIds].map((id) => derivePrincipal(scope.id, 'entity', id)),
-      ...aliases.map(({ mountAccessor: accessor, name }) =>
+      ...aliases.flatMap(({ mountAccessor: accessor, name }) => [
         deriveLoginPrincipal({ namespace: scope.id, accessor }, name),
-      ),
+        ...mounts
+          .filter((mount) => mount.accessor === accessor)
+          .map(({ path }) => deriveLoginPathPrincipal({ namespace: scope.id, path }, name)),
+      ]),
     ]),
   ];
+}
+
+/** Reports whether an unreleased containment blocks an entity. */
+export function isEntityContained(host: StateReader, scope: Scope, id: string): boolean {
+  const blocks = readBlocks(getScanState(host, clusterMounts.token), derivePrincipal(scope.id, 'entity', id));
+  return blocks.some(({ releasedMs }) => releasedMs === 0);
 }

@@ -4,7 +4,7 @@ import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { findAliasByName, findEntityByName, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
-import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import {
   getTokenNamespace,
   readTokenLinks,
@@ -221,9 +221,9 @@ async function findSecretIds(search: Search): Promise<readonly Match[]> {
 /** Finds a principal that no longer exists, such as a revoked token, in the links of the credentials that derive from it. */
 async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]> {
   const { host, call, scope, text, spelling } = search;
-  const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy'>>();
-  const add = (foundBy: Spelling, kind: Match['kind'], name: string, principal: string): void => {
-    if ((spelling ?? foundBy) === foundBy) candidates.set(principal, { foundBy, kind, name });
+  const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy' | 'principals'>>();
+  const add = (foundBy: Spelling, kind: Match['kind'], name: string, ...principals: [string, ...string[]]): void => {
+    if ((spelling ?? foundBy) === foundBy) candidates.set(principals[0], { foundBy, kind, name, principals });
   };
   const accessor = deriveAccessor(Secret.fromText(text));
   add('token', 'token', `accessor:${accessor}`, derivePrincipal(scope.id, 'token', accessor));
@@ -237,6 +237,7 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
       'login',
       `login:${removePrefix(mount.path, 'auth/')}${removeAuthPath(text, mount)}`,
       deriveLoginPrincipal(mount, name),
+      deriveLoginPathPrincipal(mount, name),
     );
   for (const { mount, prefix, text: id } of listSecretIdNames(search))
     add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));

@@ -23,7 +23,7 @@ import { findById, findByStoredName } from './find-containment.ts';
 import { findItems } from './item-finder.ts';
 import { listLoginItems } from './items.ts';
 import { containmentLimits } from './limits.ts';
-import { formatContainment, formatOpenItems, listNotes } from './status.ts';
+import { filterOpenItems, formatContainment, formatLists, listNotes } from './status.ts';
 import { countRoom, getStore } from './store.ts';
 
 export interface ContainOptions {
@@ -83,7 +83,7 @@ export async function previewContainment(
     principal: { kind, name, entity_id, entity_name },
     ending,
     spared: toCredentialList(tally.spared),
-    ...(await formatOpenItems(host, call, items, { offset: 0, limit: 100 })),
+    ...(await formatLists(host, call, await filterOpenItems(host, call, items), { offset: 0, limit: 100 })),
     handed_over_count: tally.handedOverCount,
     blocks_caller: blocksCaller(call, containment),
     evidence: { is_complete: problems.length === 0, problems, is_dismissed: false },

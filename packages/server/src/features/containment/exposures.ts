@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { appRoles } from '@lockstep/auth/approle/find-role';
 import { oidcRolePrefix } from '@lockstep/auth/identity/keys';
 import { findRole as findOidcRole } from '@lockstep/auth/identity/oidc/role-routes';
+import { rolePrefix as appRolePrefix } from '@lockstep/auth/roles/role-name';
 import { users } from '@lockstep/auth/userpass/users';
 import type { RemainingItem } from '@lockstep/contract/containment-reports';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -29,7 +30,7 @@ export interface Exposure {
   readonly prefix: string;
   /** Paths that `pattern` matches, with `%` for the name. They are checked against policies if uses are missing. */
   readonly paths: readonly string[];
-  /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if they are stored. */
+  /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if none is exposed. */
   readonly findTtlSeconds?: (state: ReadableState, name: string) => number | undefined;
 }
 
@@ -37,7 +38,7 @@ const unknownTtl = Number.POSITIVE_INFINITY;
 const pkiVerbs = ['issue', 'sign', 'issue-many', 'sign-many', 'sign-verbatim'];
 const exportTypes = ['encryption-key', 'signing-key', 'hmac-key'];
 
-/** The exposures of each kind of secrets engine. */
+/** The exposures of each kind of engine. The kind of an auth method has the prefix `auth/`. */
 // biome-ignore format: a table
 export const exposuresByEngine: { readonly [kind: string]: readonly Exposure[] } = {
   kv: [{ kind: 'secret', capability: 'read', pattern: /^data\/(.+)$/s, prefix: metadataPrefix, paths: ['data/%'] }],
@@ -54,8 +55,12 @@ export const exposuresByEngine: { readonly [kind: string]: readonly Exposure[] }
     { kind: 'certificate', capability: 'update', pattern: /^cel\/(?:issue|sign)\/(.+)$/, prefix: celRolePrefix, paths: ['cel/issue/%', 'cel/sign/%'], findTtlSeconds: () => unknownTtl },
   ],
   ssh: [{ kind: 'ssh-certificate', capability: 'update', pattern: /^(?:sign|issue)\/(.+)$/, prefix: sshRolePrefix, paths: ['sign/%', 'issue/%'], findTtlSeconds: (state, name) => readSshRole(state, name)?.maxTtlSeconds ?? unknownTtl }],
+  'auth/approle': [{ kind: 'secret', capability: 'read', pattern: /^role\/([^/]+)\/role-id$/, prefix: appRolePrefix, paths: ['role/%/role-id'], findTtlSeconds: (state, name) => (appRoles.find(state, name)?.needsSecretId === false ? unknownTtl : undefined) }],
   identity: [{ kind: 'identity-token', capability: 'read', pattern: /^oidc\/token\/(.+)$/, prefix: oidcRolePrefix, paths: ['oidc/token/%'], findTtlSeconds: (state, name) => findOidcRole({ state }, name)?.ttlSeconds ?? unknownTtl }],
 };
+
+/** The reads outside the mount table that need a review. A path that is not built in was forwarded to a source Vault. */
+const reviewedReads = /^(?:sys\/storage\/raft\/snapshot$|(?!(?:sys|auth|cubbyhole)(?:\/|$)))/;
 
 /** The writes that need no review, as `ENGINE:PATH`. They change nothing, or the scan revokes their result. */
 const harmlessWrites: readonly RegExp[] = [
@@ -75,7 +80,7 @@ const harmlessWrites: readonly RegExp[] = [
  * @param engine - The engine's kind, or empty if `path` is relative to the namespace.
  */
 export function needsReview(engine: string, path: string, capability: string): boolean {
-  if (capability === 'read') return engine === '' && path === 'sys/storage/raft/snapshot';
+  if (capability === 'read') return engine === '' && reviewedReads.test(path);
   if (['list', 'scan', 'subscribe', 'login'].includes(capability)) return false;
   return !harmlessWrites.some((pattern) => pattern.test(`${engine}:${path}`));
 }

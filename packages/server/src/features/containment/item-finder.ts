@@ -117,8 +117,12 @@ class ItemFinder {
     const { host, tally } = this.#search;
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
     const callers: UseCaller[] = [];
+    const logins = new Set(
+      listLogins(host, tally.scope, tally.containment).map(({ mount, name }) => `${mount.id} ${name}`),
+    );
     for await (const scope of scanScopes(host, rootScope))
       for await (const caller of iterateCallers(host, scope.id)) {
+        if (logins.has(`${caller.loginMount} ${caller.role}`)) this.#checkEntity(caller, entityIds);
         const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
         const isKnown = caller.id === callerId || tally.callers.has(caller.id);
         const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
@@ -135,6 +139,12 @@ class ItemFinder {
           if (!use.isMissing && use.lastMs + useResolutionMs > this.#fromMs) await this.#addUse(use, isCertain);
       }
     return callers;
+  }
+
+  /** A login gets a new entity if its entity or alias is deleted, but its earlier uses stay with the former one. */
+  #checkEntity({ entityId, role }: UseCaller, entityIds: ReadonlySet<string>): void {
+    if (!entityIds.has(entityId))
+      this.#problems.add(`The login ${role} has also had another entity, whose uses may be missing.`);
   }
 
   async #addUse(use: Use, isCertain: boolean): Promise<void> {
@@ -265,7 +275,7 @@ class ItemFinder {
 }
 
 function listExposures(mount: ItemMount | undefined): readonly Exposure[] {
-  return mount === undefined || mount.path.startsWith('auth/') ? [] : (exposuresByEngine[mount.engine] ?? []);
+  return (mount && exposuresByEngine[(mount.path.startsWith('auth/') ? 'auth/' : '') + mount.engine]) ?? [];
 }
 
 function listItemMounts(host: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {

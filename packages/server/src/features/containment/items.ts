@@ -57,7 +57,12 @@ export function isItemOpen(host: StateReader, item: ContainmentItem, stableMs: n
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
   const mount = findItemMount(host, item.mount);
-  return mount === undefined ? item.kind !== 'login' : !isReplaced(mount.engine, getScanState(host, mount.id), item);
+  if (mount !== undefined) return !isReplaced(mount.engine, getScanState(host, mount.id), item);
+  // A new mount at the same path may accept the same login credential.
+  return (
+    item.kind !== 'login' ||
+    readMountTable(getRoutingState(host, getSiblingMounts(item.mount))).byPath.has(item.mountPath)
+  );
 }
 
 /** The user or role with which a contained entity logs in to one mount. */

@@ -20,8 +20,11 @@ export const gapsListedMax = 10;
 export const recordsPerBatchMax = 128;
 /** Time after which a scan leaves the lists of further containments to the next scan, which also serves new ones. */
 export const listingDurationMsMax = 10_000;
-/** While only earlier revocations remain, the leader waits this many times as long as the last scan took. */
-export const rescanPauseFactor = 4;
+/**
+ * While only earlier revocations remain, the leader waits this many times as long as the last scan took. The factor
+ * grows by one after each scan without a change, so a database that stays down costs 1% of the leader's time.
+ */
+export const rescanPauseFactor = { min: 4, max: 100 } as const;
 /** Time after which a request starts no further rotation, so that it responds before its deadline. */
 export const rotationDurationMsMax = 10_000;
 /** Maximum items or containments in one page, and items in one dismissal. */

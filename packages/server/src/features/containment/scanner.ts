@@ -52,6 +52,7 @@ export class ContainmentScanner {
   #restoredIndex = 0;
   /** Monotonic time before which only a new containment starts a scan. */
   #pausedUntilMs = 0;
+  #pauseFactor: number = rescanPauseFactor.min;
 
   constructor(options: ScannerOptions) {
     this.#options = options;
@@ -83,7 +84,8 @@ export class ContainmentScanner {
       await this.#storeScan(target, { problems, scannedMs: call.now });
       if (performance.now() > listingEndMs) return true;
     }
-    this.#pausedUntilMs = hasRevoked ? 0 : performance.now() + rescanPauseFactor * (performance.now() - startMs);
+    this.#pausedUntilMs = hasRevoked ? 0 : performance.now() + this.#pauseFactor * (performance.now() - startMs);
+    this.#pauseFactor = Math.min(this.#pauseFactor + 1, rescanPauseFactor.max);
     return hasRevoked;
   }
 
@@ -186,6 +188,7 @@ export class ContainmentScanner {
       revoked[name] += Math.max(0, ending.counts[name] - before.ending.counts[name]);
     const credentialsJson = JSON.stringify({ ending, spared: toCredentialList(tally.spared), revoked });
     if (scan.scannedMs > 0 && ending.total > 0 && credentialsJson === scan.credentialsJson) return;
+    this.#pauseFactor = rescanPauseFactor.min;
     // A containment that was widened during this scan needs another.
     const key = containmentPrefix + scan.key;
     if (getStore(host).version(key) !== version) return;

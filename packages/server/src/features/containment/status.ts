@@ -50,7 +50,9 @@ export async function readStatus(
   const scan = readScan(getStore(host), containment.key);
   const summary = formatContainment(host, call, containment);
   const items = await listItems(host, containment);
-  const lists = await formatOpenItems(host, call, items, page);
+  const open = new Set(await filterOpenItems(host, call, items));
+  const lists = await formatLists(host, call, [...open], page);
+  const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
   const accepted = items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
@@ -63,6 +65,10 @@ export async function readStatus(
     scan_time: formatTime(scan.scannedMs),
     ...credentials,
     ...lists,
+    closed: {
+      total: closed.length,
+      items: closed.slice(page.offset, page.offset + page.limit).map((item) => formatItem(host, call, item)),
+    },
     dismissed: {
       total: dismissed.length,
       items: dismissed.slice(page.offset, page.offset + page.limit).map((item) => ({
@@ -100,14 +106,14 @@ export function filterOpenItems(
   return filterYielding(items, (item) => isItemOpen(host, item, stableMs));
 }
 
-/** Returns a page of each list, with the certain items first. */
-export async function formatOpenItems(
+/** Sorts open items into their lists. Returns a page of each, with the certain items first. */
+export async function formatLists(
   host: StateReader,
   call: Call,
   items: readonly ContainmentItem[],
   { offset, limit }: Page,
 ): Promise<Record<ListName, json.RemainingList>> {
-  const open = await mapYielding(await filterOpenItems(host, call, items), (item) => formatItem(host, call, item));
+  const open = await mapYielding(items, (item) => formatItem(host, call, item));
   const select = (name: ListName): json.RemainingList => {
     const list = open.filter(({ kind }) => itemKinds[kind][0] === name);
     list.sort(

@@ -13,8 +13,9 @@ import type { MfaValidation } from '@lockstep/contract/login-mfa';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
-import { appendIdentityLinks } from '@lockstep/auth/token/links';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
+import { appendIdentityLinks, deriveLoginPathPrincipal } from '@lockstep/auth/token/links';
+import { createLink, provenanceFactVersion } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
@@ -73,14 +74,7 @@ function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
   const { entityId } = entity;
   const { now, random, factVersion } = call;
   const tokens = host.state(clusterMounts.token);
-  // Check the presented links separately, because a new link to the same principal would hide one from before a release.
-  const own = { mount: origin.mount, alias: grant.alias, entityId };
-  if (
-    isBlocked(tokens, () => [
-      ...(accepted.grant.provenance ?? []),
-      ...appendIdentityLinks([], own, now + host.time.offsetMs),
-    ])
-  )
+  if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + host.time.offsetMs)))
     throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
   const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
@@ -116,6 +110,19 @@ function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
     refusal: undefined,
     hasCheckedPasscode: mfa.isEnforced,
   };
+}
+
+/** Keeps every presented link, because a new link to the same principal would hide one from before a release. */
+function listLoginLinks(
+  { provenance = [], alias }: LoginGrant,
+  { origin: { mount }, entity }: LoginChanges,
+  timeMs: number,
+): readonly Link[] {
+  return [
+    ...provenance,
+    ...appendIdentityLinks([], { mount, alias, entityId: entity.entityId }, timeMs),
+    ...(alias === undefined ? [] : [createLink(deriveLoginPathPrincipal(mount, alias.name), timeMs)]),
+  ];
 }
 
 function beginLogin(host: StateReader, { request, path, call, grant, completion }: LoginRequest): LoginChanges {

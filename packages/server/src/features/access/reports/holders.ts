@@ -2,6 +2,7 @@ import type { AccessCondition, ObjectReference } from '@lockstep/contract/access
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { listIdentityPolicies, readIdentity } from '../../../request/authenticate.ts';
 import type { Scope } from '../../../request/scope.ts';
+import { isEntityContained } from '../holder.ts';
 import { listLineage, type ReportContext } from './context.ts';
 import { iterateCallers } from './recorded-uses.ts';
 import { type Holder, referToEntity, referToGroup, referToRole, referToToken } from './references.ts';
@@ -56,8 +57,10 @@ export async function* iterateHolders(context: ReportContext, search: HolderSear
       for await (const { subject, refer, ...rest } of candidates) {
         const principal = isRelevant(subject) && refer();
         const access = principal && resolveAccess(context.current, subject, search.scope);
-        if (principal && access)
-          yield { ...rest, principal, access, memberId: subject.entityId, tokenPolicies: subject.policies };
+        if (!principal || !access) continue;
+        const isContained = principal.kind === 'entity' && isEntityContained(context.host, home, subject.entityId);
+        const conditions = rest.conditions.concat(isContained ? 'contained' : []);
+        yield { ...rest, conditions, principal, access, memberId: subject.entityId, tokenPolicies: subject.policies };
       }
   }
 }

@@ -41,6 +41,7 @@ import {
 import { formatRule, listRootRule } from './who-can.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
+import { isEntityContained } from '../holder.ts';
 
 /** Reports what a principal can do, has done and holds, and who belongs to it. */
 export async function reportPrincipal(
@@ -101,6 +102,8 @@ async function describeAccess(
         assignments.set(key, { ...assignment, isStale: holder.isStale === true });
     }
   }
+  const isContained = found.kind === 'entity' && isEntityContained(context.host, found.scope, found.id);
+  if (isContained) context.notes.add('The entity is contained, so it cannot log in until it is released.');
   const can = new PageCollector<ReportedRule>(context.range, ({ policy }) => Number(policy.name === defaultPolicyName));
   const policies = new PageCollector<PrincipalReport['policies']['items'][number]>(context.range);
   for (const assignment of assignments.values()) {
@@ -112,7 +115,10 @@ async function describeAccess(
       ...(policy?.rules ?? []).map((one) => formatRule(assignment, one.pattern.text, one, false)),
       ...(policy?.templates ?? []).map((one) => formatRule(assignment, one.text, one, true)),
     ])
-      can.add(assignment.isStale ? { ...rule, conditions: [...rule.conditions, 'stale-token'] } : rule);
+      can.add({
+        ...rule,
+        conditions: rule.conditions.concat(assignment.isStale ? 'stale-token' : [], isContained ? 'contained' : []),
+      });
   }
   return { groups: sliceToPage([...groups.values()], context.range), policies: policies.toPage(), can: can.toPage() };
 }
