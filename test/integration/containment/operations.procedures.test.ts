@@ -74,6 +74,16 @@ test('lists what a login could read as an entity that was deleted since', async 
   expect([evidence.is_complete, listPaths(replace)]).toEqual([false, expect.arrayContaining(['secret/data/key'])]);
 });
 
+test('an upgrade of a KV mount hides no read, and replaces no secret', async () => {
+  await root.ask('sys/mounts/old', { type: 'kv' });
+  await root.ask('old/key', { key: 'value' });
+  for (const name of ['early', 'late']) await (await root.enroll(name)).ask('old/key');
+  await root.contain('early');
+  await root.ask('sys/mounts/old/tune', { options: { version: '2' } });
+  expect((await root.readStatus('early')).replace.total).toBe(1);
+  expect(listPaths((await root.contain('late')).replace)).toEqual(['old/data/key']);
+});
+
 test('a time rewind keeps a block, and a release after it allows only new logins', async () => {
   const errorMs = 400 * 3_600_000;
   node.advance(errorMs);

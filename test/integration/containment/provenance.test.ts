@@ -173,6 +173,14 @@ test('a copy of signed links, or the certificate of a proxy, links nothing to th
   expect(await forged.works()).toBe(false);
 });
 
+test('a login inherits nothing from a bearer token that its auth method ignores', async () => {
+  const jwt = await (await root.enroll('gateway')).mintJwt('gateway');
+  const headers = { authorization: `Bearer ${jwt}`, 'idempotency-key': 'a-login-through-the-gateway' };
+  const client = await root.with({ headers }).obtain('auth/approle/login', await root.issueSecretId('jobs'));
+  await root.block('gateway');
+  expect(await client.works()).toBe(true);
+});
+
 test('a rewrap by another client keeps the links', async () => {
   const host = (await root.enroll('wrapper')).with({ headers: { 'X-Vault-Wrap-TTL': '1h' } });
   const first = await host.ask('sys/wrapping/wrap', { a: 'b' }, 'wrap_info.token');

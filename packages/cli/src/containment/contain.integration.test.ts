@@ -100,6 +100,13 @@ test('a plan marks an offboarded person, and apply does not let them log in', as
   expect(JSON.parse(await succeed('plan -format=json', file))).toMatchObject([{ containment: { name: 'entity:eve' } }]);
   expect(await succeed('apply', file)).toMatch(/^\+ auth\/userpass\/users\/Eve\n +CONTAINED/);
   expect((await cluster.lockstep('write auth/userpass/login/eve password=password')).code).toBe(2);
+  await cluster.node.call('DELETE', 'sys/auth/userpass');
+  expect(await succeed('apply', { ...file, auth: { userpass: { type: 'userpass' } } })).toMatch(
+    /^\+ .*userpass.*CONTAINED/ms,
+  );
+  expect((await cluster.lockstep('write auth/userpass/login/eve password=password')).err).toContain(
+    'permission denied',
+  );
 });
 
 test('says that the block is in place when it has ended its own token', async () => {

@@ -151,7 +151,9 @@ class ItemFinder {
     const { host, tally } = this.#search;
     const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
     const mount = findItemMount(host, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
-    const path = use.path.slice(mount?.path.length ?? 0);
+    const recorded = use.path.slice(mount?.path.length ?? 0);
+    const predatesKvUpgrade = mount?.engine === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
+    const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
     this.#hasDerived ||= capability === 'update' && derivingPathPattern.test(use.path);
     if (isMerged) await this.#addFolder(use);
     for (const exposure of isMerged ? [] : listExposures(mount)) {

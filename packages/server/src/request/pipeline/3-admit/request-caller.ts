@@ -83,6 +83,8 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   readonly sentPath: string | undefined;
   /** A login inherits the certificate's links only if it read it. Otherwise the certificate may be a proxy's. */
   wasCertificateRead = false;
+  /** Like `wasCertificateRead`. */
+  wasBearerTokenRead = false;
   readonly #request: ApiRequest;
 
   constructor(request: ApiRequest) {
@@ -99,8 +101,8 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   }
 
   get bearerToken(): Secret | undefined {
-    const { token, headerValues } = this.#request;
-    return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
+    this.wasBearerTokenRead = true;
+    return findBearerToken(this.#request);
   }
 
   get certificate(): Uint8Array | undefined {
@@ -111,4 +113,9 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   get authorities(): readonly Uint8Array[] {
     return this.#request.clientIntermediates?.() ?? [];
   }
+}
+
+/** Returns the token of a request's `Authorization: Bearer` header. */
+export function findBearerToken({ token, headerValues }: ApiRequest): Secret | undefined {
+  return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
 }

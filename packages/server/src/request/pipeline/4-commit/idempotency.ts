@@ -11,6 +11,7 @@ import { requireKeyReplicated, type StandbyWaiter } from '../../standby/await-st
 import { setTimeout } from 'node:timers/promises';
 import { mfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
 import { readSalt } from '@lockstep/auth/token/token-id';
+import { findBearerToken } from '../3-admit/request-caller.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { StateReader } from '../../host-interfaces.ts';
@@ -63,11 +64,9 @@ export function findIdempotencyRecord(
 }
 
 /** Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by them. */
-function listOtherInputs(
-  { rawBody, clientCertificate }: ApiRequest,
-  { route, caller, call }: AdmittedRequest,
-): readonly Uint8Array[] {
-  const bearerToken = caller === undefined ? call.from?.bearerToken?.reveal() : undefined;
+function listOtherInputs(request: ApiRequest, { route, caller }: AdmittedRequest): readonly Uint8Array[] {
+  const { rawBody, clientCertificate } = request;
+  const bearerToken = caller === undefined ? findBearerToken(request)?.reveal() : undefined;
   return [rawBody, route.isPublic ? clientCertificate?.() : undefined, bearerToken].filter(
     (bytes) => bytes !== undefined,
   );

@@ -13,8 +13,8 @@ import { listCredentialMounts } from '../../resolve-mount.ts';
 import type { Scope } from '../../scope.ts';
 
 /**
- * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields or in its
- * bearer token, and of the client certificate if the handler read it. An auth method therefore cannot omit them.
+ * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
+ * the bearer token and client certificate if the handler read them. An auth method therefore cannot omit them.
  */
 export function listPresentedLinks(
   host: StateReader,
@@ -22,7 +22,8 @@ export function listPresentedLinks(
   grant: LoginGrant,
 ): readonly Link[] {
   const certificate = from instanceof NetworkOrigin && from.wasCertificateRead ? from.certificate : undefined;
-  const values = new Set<unknown>([...Object.values(fields), from?.bearerToken?.revealText()]);
+  const bearerToken = from instanceof NetworkOrigin && from.wasBearerTokenRead ? from.bearerToken : undefined;
+  const values = new Set<unknown>([...Object.values(fields), bearerToken?.revealText()]);
   return [
     ...(grant.provenance ?? []),
     ...[...values].flatMap((value) => (typeof value === 'string' ? readJwtLinks(host, value) : [])),
