@@ -23,6 +23,7 @@ import {
   objectField,
   objectListField,
   parseFields,
+  refuseNulls,
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -97,7 +98,7 @@ function defineReport<S extends Fields>(
   return (dependencies) =>
     createRouteFactory<never>()({
       ...definition,
-      fields: { ...definition.fields, ...commonFields },
+      fields: refuseNulls({ ...definition.fields, ...commonFields }),
       handle: async (call, fields) => {
         const job = {
           path: `sys/${definition.path}`,
