@@ -120,6 +120,8 @@ function observe(name: string, path: string, scope = rootScope): ObservedUse {
 
 async function sweepUses(limits = useLimits): Promise<void> {
   const sweeper = new UseSweeper(node.host, limits);
+  // The first round only schedules the scan.
+  await sweeper.sweep(0, getDeadline());
   for (let round = 0; round < 12; round++) await sweeper.sweep(node.clock.wallMs(), getDeadline());
 }
 

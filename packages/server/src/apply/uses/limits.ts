@@ -56,3 +56,5 @@ export const lastUseFlushTimeoutMs = 1_500;
 export const useProgressIntervalMs: number = 10 * 60_000;
 /** Interval between the leader's scans for uses to remove. */
 export const useSweepIntervalMs: number = 6 * 3_600_000;
+/** Delay of a node's first scan, which must not compete with its start or a failover. */
+export const firstUseSweepDelayMs: number = 10 * 60_000;

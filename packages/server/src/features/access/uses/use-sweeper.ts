@@ -8,6 +8,7 @@ import { allTenants, parseCallerId, tenantGapsPrefix, usePrefix } from '../../..
 import {
   crowdedUseRetentionMs,
   deletedSecretIdRetentionMs,
+  firstUseSweepDelayMs,
   sweptShareFraction,
   useResolutionMs,
   useBatchUnitsMax,
@@ -29,7 +30,7 @@ export class UseSweeper {
   readonly #limits: UseLimits;
   /** The ranges that the current scan has not finished. */
   #ranges: readonly { readonly prefix: string; readonly from?: string }[] = [];
-  #startedMs = 0;
+  #startedMs: number | undefined;
 
   constructor(host: LogWriter, limits: UseLimits = useLimits) {
     this.#host = host;
@@ -42,6 +43,7 @@ export class UseSweeper {
    * @param estimatedNowMs - The approximate cluster time. It decides only whether a scan starts.
    */
   async sweep(estimatedNowMs: number, deadline: number): Promise<void> {
+    this.#startedMs ??= estimatedNowMs - useSweepIntervalMs + firstUseSweepDelayMs;
     if (this.#ranges.length === 0 && Math.abs(estimatedNowMs - this.#startedMs) >= useSweepIntervalMs) {
       this.#startedMs = estimatedNowMs;
       this.#ranges = [{ prefix: usePrefix }, { prefix: tenantGapsPrefix }];
