@@ -84,7 +84,8 @@ function tightenRule(rule: Rule, others: readonly OtherRule[], input: TightenInp
       ? { action: 'removed', reason: 'it has no recorded use', replacements: [] }
       : { action: 'narrowed', reason: 'it has no recorded use, but overrides a broader rule', replacements: [reduced] };
   const exact = isRemovable && usage !== undefined ? replaceWildcard(rule, usage, others) : undefined;
-  if (exact !== undefined) return { action: 'narrowed', reason: 'only these paths were used', replacements: exact };
+  if (exact !== undefined)
+    return { action: 'narrowed', reason: 'only some of its paths were used', replacements: exact };
   const unused = [...rule.capabilities].filter((name) => !reduced.capabilities.has(name));
   return unused.length === 0
     ? { action: 'kept', reason: 'it is in use', replacements: [rule] }

@@ -1,7 +1,7 @@
 // Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
 import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
-import { findAliasByName, findEntityByName, readEntity } from '@lockstep/auth/identity/read-identity';
+import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
 import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
@@ -160,10 +160,30 @@ const finders: Record<Spelling, (search: Search) => readonly Match[] | Promise<r
   },
 };
 
-function matchEntity({ host, scope }: Search, entity: Entity | undefined): readonly Match[] {
+function matchEntity(search: Search, entity: Entity | undefined): readonly Match[] {
   if (entity === undefined) return [];
-  const principals = listEntityPrincipals(host, scope, entity);
-  return [{ kind: 'entity', name: `entity:${entity.name}`, entity, token: undefined, links: [], principals }];
+  const principals = listEntityPrincipals(search.host, search.scope, entity);
+  return [{ kind: 'entity', name: formatEntityName(search, entity), entity, token: undefined, links: [], principals }];
+}
+
+/** Reports whether a name has the form that a first login gives its entity. */
+export function isGeneratedEntityName(name: string): boolean {
+  return /^entity_[\da-f]+$/.test(name);
+}
+
+/** Replaces a generated name with a login that selects only this entity. An AppRole's alias can be a credential. */
+function formatEntityName(search: Search, { id, name, aliasIds: [aliasId = ''] }: Entity): string {
+  const alias = readAlias(getScanState(search.host, search.scope.mounts.identity), aliasId);
+  const mount = listAuthMounts(search).find(({ accessor }) => accessor === alias?.mountAccessor);
+  const login = mount?.kind === 'approle' ? alias?.metadata.find(({ key }) => key === 'role_name')?.value : alias?.name;
+  if (!isGeneratedEntityName(name) || mount === undefined || login === undefined) return `entity:${name}`;
+  const text = removePrefix(mount.path, 'auth/') + login;
+  // The search trims and limits its input, so it might not find another name again.
+  if (!/^[!-~]{1,200}$/.test(text)) return `entity:${name}`;
+  const owners = listLoginNames({ ...search, text }).flatMap(
+    (one) => findAliasOwner(search, one.mount, one.name) ?? [],
+  );
+  return owners.length === 1 && owners[0]?.id === id ? `login:${text}` : `entity:${name}`;
 }
 
 function matchToken(search: Search, token: Token | undefined): readonly Match[] {

@@ -15,7 +15,7 @@ import type { Host } from '../../request/host.ts';
 import { getCallScope, getTenantId, type Scope } from '../../request/scope.ts';
 import { identifyCaller } from '../../request/uses/identify-caller.ts';
 import { getScanState, scanCredentials } from '../access/credentials.ts';
-import { listEntityPrincipals } from '../access/holder.ts';
+import { findHolder, listEntityPrincipals } from '../access/holder.ts';
 import { type ResolvedPrincipal, resolvePrincipal } from '../access/resolve-principal.ts';
 import type { FlushMembers } from '../access/uses/evidence.ts';
 import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
@@ -145,7 +145,12 @@ async function findSubject(host: Host, call: Call, input: Secret): Promise<Omit<
   const byId = findById(host, call, input);
   if (byId !== undefined) return repeat(byId);
   try {
-    return describePrincipal(await resolvePrincipal(host, call, input), input);
+    const found = await resolvePrincipal(host, call, input);
+    const subject = describePrincipal(found, input);
+    const origin = findHolder(host, getCallScope(call), found.links).host;
+    if (origin === undefined) return subject;
+    const warning = `This does not block the host that obtained the credential. If the host was stolen, contain entity:${origin.name}.`;
+    return { ...subject, warnings: [...subject.warnings, warning] };
   } catch (error) {
     const known =
       error instanceof LockstepError && error.code === 'not-found'

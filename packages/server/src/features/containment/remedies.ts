@@ -48,7 +48,11 @@ export async function dismissItems(
       .get(name)
       ?.map(({ item }) => item)
       .filter((item) => open.has(item));
-    if (matches === undefined) throw fieldError('items', `has no item of this containment at index ${at}`);
+    if (matches === undefined)
+      throw fieldError(
+        'items',
+        `has no item of this containment at index ${at}; use a complete path or an ID from its status`,
+      );
     if (matches.length > 1)
       throw fieldError(
         'items',

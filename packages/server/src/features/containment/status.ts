@@ -22,7 +22,8 @@ type ListName = 'valid_elsewhere' | 'replace' | 'review';
 type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;
 type Page = { readonly offset: number; readonly limit: number };
 
-const taintAction = "Wait until they expire, or write the mount's rotation/taint and dismiss this item.";
+const taintAction =
+  "Wait until the SVIDs expire. If you cannot, taint the mount's keys, which invalidates every workload's SVID, and dismiss this item.";
 
 const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, action: string]> = {
   'x509-svid': ['valid_elsewhere', taintAction],
@@ -31,12 +32,21 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'valid_elsewhere',
     'Wait until the unstored certificates expire, or replace the CA and dismiss this item.',
   ],
-  'ssh-certificate': ['valid_elsewhere', 'Wait until they expire, or replace the CA and dismiss this item.'],
-  'identity-token': ['valid_elsewhere', 'Wait until they expire, or replace the signing key and dismiss this item.'],
-  secret: ['replace', 'Change the secret where it is valid, and write the new value.'],
-  'static-account': ['replace', 'Rotate the role, once for each of its accounts.'],
+  'ssh-certificate': [
+    'valid_elsewhere',
+    'Wait until the certificates expire, or replace the CA and dismiss this item.',
+  ],
+  'identity-token': [
+    'valid_elsewhere',
+    'Wait until the tokens expire, or replace the signing key and dismiss this item.',
+  ],
+  secret: ['replace', 'Change the secret in the system that accepts it, and write the new value.'],
+  'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain -rotate` does.'],
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
-  login: ['replace', 'Replace or delete the login credential. If another system manages it, then dismiss this item.'],
+  login: [
+    'replace',
+    'Replace or delete the login credential. If another system manages it, do so there, and dismiss this item.',
+  ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };
 
@@ -190,7 +200,7 @@ export function listNotes(
     ],
     [
       true,
-      'A restore into a new cluster keeps only the containments in the snapshot, and a promotion those that the standby has.',
+      'Repeat this containment if you restore an earlier snapshot into a new cluster, or promote a standby that has not received it.',
     ],
   ];
   return notes.filter(([applies]) => applies).map(([, note]) => note);

@@ -17,10 +17,11 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { findGrant, type Grant } from '../grants.ts';
+import { findHolder } from '../holder.ts';
 import { findPrincipals } from '../resolve-principal.ts';
 import { listDescendants, type ReportContext } from './context.ts';
 import { choicesPerErrorMax } from './limits.ts';
-import { referToEntity, referToGroup, referToPolicy, referToRole, referToToken } from './references.ts';
+import { listLogins, referToEntity, referToGroup, referToPolicy, referToRole, referToToken } from './references.ts';
 import { readRoles } from './subjects.ts';
 
 type Target =
@@ -66,11 +67,23 @@ export async function findPrincipal(
   return select(below);
 }
 
-/** A user and its entity are the same person, and the entity's report includes the user's policies. */
-function selectOne({ scope }: ReportContext, all: readonly FoundPrincipal[]): FoundPrincipal | undefined {
+/** A user or an AppRole has one entity. If both match, the result is the entity, whose report covers that login. */
+function selectOne(context: ReportContext, all: readonly FoundPrincipal[]): FoundPrincipal | undefined {
+  const { host, scope } = context;
+  const logins = all.flatMap((one) =>
+    one.kind === 'entity'
+      ? listLogins(context, one.scope, readEntity(host.state(one.scope.mounts.identity), one.id))
+      : [],
+  );
+  const isOwnAppRole = (role: Grant): boolean =>
+    logins.some(
+      ({ mountId, isAppRole, name }) => isAppRole && mountId === role.mount.id && name.toLowerCase() === role.name,
+    );
   const hasLogin = (home: Scope): boolean =>
     all.some((one) => one.matchedBy === 'login name' && one.scope.id === home.id);
-  const found = all.filter((one) => one.kind !== 'role' || one.role.kind !== 'user' || !hasLogin(one.scope));
+  const found = all.filter(
+    (one) => one.kind !== 'role' || !(one.role.kind === 'user' ? hasLogin(one.scope) : isOwnAppRole(one.role)),
+  );
   const choices = new Set(found.map(({ reference }) => reference.namespace.slice(scope.path.length) + reference.path));
   if (choices.size <= 1) return found[0];
   const listed = [...choices].slice(0, choicesPerErrorMax).join(', ');
@@ -128,6 +141,8 @@ async function findByCredential(
   const match = createMatchers(context, scope);
   return (await findPrincipals(host, { ...call, namespace: scope }, Secret.fromText(name))).flatMap((found) => {
     const { entity, token, principals } = found;
+    const origin = referToEntity(context, scope, findHolder(host, scope, found.links).host?.id ?? '');
+    if (origin !== null) context.notes.add(`The credential derives from the host ${origin.login_name ?? origin.name}.`);
     const matchedBy = found.foundBy.replace('-id', ' ID').replace('-', ' ');
     if (entity !== undefined && kind === 'entity') return match.entity(entity.id, matchedBy) ?? [];
     if (token !== undefined) return match.token(token, matchedBy) ?? [];

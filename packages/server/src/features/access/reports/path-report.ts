@@ -9,10 +9,11 @@ import { canonicalizePath, canonicalizeRequestTarget } from '../../../request/pi
 import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
+import { isEntityContained } from '../holder.ts';
 import { formatTime, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
 import { findConsumedObject, readSettings } from './engine-objects.ts';
 import { UseCollector } from './format-uses.ts';
-import { iteratePathUses, type Use } from './recorded-uses.ts';
+import { iteratePathUses, listHostIds, type Use } from './recorded-uses.ts';
 import { findWhoCan } from './who-can.ts';
 
 /** A path that the client may see. */
@@ -46,7 +47,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   }
   for (const use of readers.values()) {
     await context.pace();
-    if (!isCurrent(use)) outdated.add(use);
+    if (!isCurrent(use) && !isContained(context, use)) outdated.add(use);
   }
   return {
     kind: 'path',
@@ -78,10 +79,17 @@ async function addNotes(context: ReportContext, located: LocatedPath, shortPath:
     notes.add(`${object} does not exist. Check the spelling of the path.`);
 }
 
-/** A change of a role's policies makes a new caller of the same workload. The earlier caller will never read again. */
-function identifyReader({ caller: { id, entityId, role, linkedEntities } }: Use): string {
+/** Also checks the caller's host. An orphan token may have been spared, so only the token of a login counts. */
+function isContained({ host }: ReportContext, { caller }: Use): boolean {
+  const ids = caller.loginMount === '' ? [] : [caller.entityId, ...listHostIds(caller)];
+  return ids.some((id) => isEntityContained(host, caller.scope, id));
+}
+
+/** A change of its policies or a new enrollment makes a new caller of a workload. The earlier caller never reads again. */
+function identifyReader({ caller }: Use): string {
+  const { id, entityId, role } = caller;
   if (entityId === '' || role === undefined) return id;
-  return [entityId, role.path, ...linkedEntities.map((link) => link.entityId)].join();
+  return [entityId, role.path, ...listHostIds(caller)].join();
 }
 
 /**

@@ -18,7 +18,7 @@ import { UseCollector } from './format-uses.ts';
 import { iterateHolders } from './holders.ts';
 import { PageCollector, sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
-import { cacheAccess, type Caller, iterateCallers, iterateCallerUses } from './recorded-uses.ts';
+import { cacheAccess, type Caller, iterateCallers, iterateCallerUses, listHostIds } from './recorded-uses.ts';
 import {
   type Assignment,
   type Holder,
@@ -53,8 +53,10 @@ export async function reportPrincipal(
   if (entity?.isDisabled === true)
     context.notes.add('The entity is disabled, so its policies allow nothing until it is enabled.');
   const callers: Caller[] = [];
+  const workloads: Caller[] = [];
   for await (const caller of iterateCallers(context, listCallerScopes(context, found)))
     if (isCallerOf(context, found, caller)) callers.push(caller);
+    else if (found.kind === 'entity' && listHostIds(caller).includes(found.id)) workloads.push(caller);
   return {
     kind: 'principal',
     principal: found.reference,
@@ -62,7 +64,7 @@ export async function reportPrincipal(
     is_disabled: entity?.isDisabled === true,
     logins: listLogins(context, scope, entity).map(({ mountPath, name }) => ({ auth_mount: mountPath, name })),
     ...(await describeAccess(context, found, callers)),
-    did: await listUses(context, found, callers),
+    did: await listUses(context, found, [...callers, ...workloads]),
     holds: await listHeld(context, found),
     members: await listMembers(context, found, callers),
   };

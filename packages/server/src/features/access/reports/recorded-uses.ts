@@ -52,6 +52,11 @@ export async function* iteratePathUses(context: ReportContext, scope: Scope, pat
   }
 }
 
+/** Lists the entities that vouched for a caller, such as a workload's host. Whoever enrolled the host is not among them. */
+export function listHostIds({ linkedEntities }: Caller): readonly string[] {
+  return linkedEntities.filter(({ isHandedOver }) => !isHandedOver).map(({ entityId }) => entityId);
+}
+
 /** A use that is repeated soon after its recorded time is not recorded again. */
 export function isInPeriod({ startMs }: ReportContext, lastMs: number): boolean {
   return lastMs + useResolutionMs > startMs;

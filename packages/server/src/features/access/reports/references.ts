@@ -5,6 +5,7 @@ import type { ObjectReference, PolicyAssignment } from '@lockstep/contract/acces
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Scope } from '../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
+import { isGeneratedEntityName } from '../resolve-principal.ts';
 import type { ReportContext } from './context.ts';
 import type { Access, TokenSubject } from './subjects.ts';
 
@@ -38,7 +39,7 @@ export function referToEntity(context: ReportContext, scope: Scope, id: string):
   const entity = readEntity(context.host.state(scope.mounts.identity), id);
   const name = entity?.name ?? id;
   const reference = context.visibility.reveal(scope, { kind: 'entity', name, path: `identity/entity/id/${id}` });
-  if (reference === null || !/^entity_[\da-f]+$/.test(name)) return reference;
+  if (reference === null || !isGeneratedEntityName(name)) return reference;
   return { ...reference, login_name: listLogins(context, scope, entity)[0]?.name ?? name };
 }
 
@@ -47,14 +48,21 @@ export function listLogins(
   { host }: ReportContext,
   scope: Scope,
   entity: Entity | undefined,
-): readonly { readonly mountId: string; readonly mountPath: string; readonly name: string; readonly alias: Alias }[] {
+): readonly {
+  readonly mountId: string;
+  readonly mountPath: string;
+  readonly isAppRole: boolean;
+  readonly name: string;
+  readonly alias: Alias;
+}[] {
   const { mounts } = readMountTable(host.state(scope.mounts.system));
   return (entity?.aliasIds ?? []).flatMap((id) => {
     const alias = readAlias(host.state(scope.mounts.identity), id);
     const mount = mounts.find(({ accessor }) => accessor === alias?.mountAccessor);
     if (alias === undefined || mount === undefined) return [];
     const roleName = alias.metadata.find(({ key }) => key === 'role_name')?.value ?? entity?.name ?? '';
-    return { mountId: mount.id, mountPath: mount.path, name: mount.kind === 'approle' ? roleName : alias.name, alias };
+    const isAppRole = mount.kind === 'approle';
+    return { mountId: mount.id, mountPath: mount.path, isAppRole, name: isAppRole ? roleName : alias.name, alias };
   });
 }
 

@@ -41,9 +41,7 @@ export async function reportTightened(context: ReportContext, given: string): Pr
   const allowsSlashes = policy.templates.some((template) => template.allowsSlashes);
   if (allowsSlashes) notes.add('Write this policy with allow_slashes_in_identity_templates, like the current one.');
   if (evidence.period_start === evidence.record_start)
-    notes.add(
-      `The period is the whole record, since ${evidence.record_start}. Access that is used more rarely is removed.`,
-    );
+    notes.add('The period is the whole record. If a job has not run in that time, the proposal removes its access.');
   if (!evidence.is_complete)
     notes.add('The record has gaps. The policy may omit access that was used only during one.');
   for (const keepsPaths of [false, true]) {
