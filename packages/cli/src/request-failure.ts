@@ -30,7 +30,10 @@ export function buildRequestFailure(
     message,
     isForeign
       ? `This response is not from Lockstep's HTTP API. ${portHint}`
-      : (loginHint(request, status) ?? namespaceHint(subcode) ?? refusalHint({ status, code, subcode }, settings)),
+      : (loginHint(request, status) ??
+          namespaceHint(subcode) ??
+          principalHint(request, status) ??
+          refusalHint({ status, code, subcode }, settings)),
     { status, field: field === '' ? undefined : field },
   );
 }
@@ -44,7 +47,14 @@ function loginHint(request: string, status: number): string | undefined {
   const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
   return mount === undefined || status !== 403
     ? undefined
-    : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
+    : `Is the method mounted at auth/${mount}/? Use -path for another mount path.\nAn operator can see why a login was refused with lockstep auth explain.`;
+}
+
+function principalHint(request: string, status: number): string | undefined {
+  if (status !== 404) return undefined;
+  if (/\/sys\/(access\/lookup|containment\/contain)$/.test(request))
+    return 'Check the spelling and -namespace. For an SVID, or a credential that has ended, see docs/access/review.md.';
+  return request.includes('/sys/containment/') ? 'To list the containments, run lockstep contain status.' : undefined;
 }
 
 function namespaceHint(subcode: string): string | undefined {

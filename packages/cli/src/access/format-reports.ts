@@ -76,7 +76,7 @@ export function formatPrincipalReport(report: PrincipalReport): string {
       Name: ({ name }) => name,
       Path: ({ namespace, path, id }) => namespace + path.replace(id, ''),
       Expires: ({ expires }) => formatTime(expires) || 'never',
-      'Handed over': (holding) => (holding.handed_over === true ? 'yes' : ''),
+      'Others may use': (holding) => (holding.handed_over === true ? 'yes' : ''),
       ID: ({ id }) => id,
     }),
     formatSection('Has done', did, buildUseColumns()),

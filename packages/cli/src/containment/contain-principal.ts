@@ -41,7 +41,7 @@ export async function containPrincipal(
   const { data, isReplicated } = await sendAction(api, 'contain', request);
   const { id, name } = data.containment;
   terminal.printError(
-    formatLines([`Blocked ${name} (containment ${id}). The cluster continues if you stop this command.`]),
+    formatLines([`Blocked ${name} (containment ${id}). The revocations continue if you stop this command.`]),
   );
   const problems = isReplicated ? [] : ['a promotion of the standby region would undo the block; repeat this command'];
   problems.push(...(await followContainment(session, id, { wait, rotate })));

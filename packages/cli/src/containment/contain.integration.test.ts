@@ -48,6 +48,8 @@ test('changes nothing in a dry run, without confirmation, or for a wrong name', 
     ['contain -yes -rotate -no-wait ann', 1, 'cannot be used with'],
     [`contain offboard ${token}`, 1, 'not a person'],
     ['contain status ann', 1, 'no containment'],
+    ['contain release ann', 2, 'To list the containments'],
+    ['access anne', 2, 'a credential that has ended'],
   ] as const)
     expect(await cluster.lockstep(line)).toEqual({ code, out: '', err: expect.stringContaining(message) });
   expect((await cluster.lockstep('contain ann', undefined, token)).err).toContain('own token');

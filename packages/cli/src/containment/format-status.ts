@@ -34,7 +34,9 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
   return [
     formatLines([
       `This would block ${principal.name}, and revoke ${formatCredentialCounts(ending.counts)}.`,
-      handedOver === 0 ? '' : `Others may be using ${handedOver} of them, which it handed over.`,
+      handedOver === 0
+        ? ''
+        : `Others may be using ${handedOver} of them: a secret ID, orphan token or certificate can be issued for someone else.`,
       spared.total === 0 ? '' : `It would spare ${formatCredentialCounts(spared.counts)}.`,
       preview.blocks_caller ? 'It would block your own token, and so needs -force.' : '',
     ]),
@@ -105,7 +107,7 @@ function formatCredentials(title: string, { items, total }: CredentialList, limi
     Kind: ({ kind }) => kind,
     Name: ({ name }) => name,
     Path: ({ namespace, path, id }) => namespace + path.replace(id, ''),
-    'Handed over': (item) => (item.handed_over ? 'yes' : ''),
+    'Others may use': (item) => (item.handed_over ? 'yes' : ''),
     ID: ({ id }) => id,
   });
 }
