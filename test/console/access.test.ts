@@ -159,7 +159,7 @@ describe('the access reports', () => {
 
 describe('the home page', () => {
   browserTest('reads the unused objects once, and does not call an unrecorded one unused', async (page, urls) => {
-    const warning = page.getByText('role reports names the unknown policy paymnets');
+    const warning = page.getByText('The role "reports" names the unknown policy "paymnets"');
     await warning.waitFor();
     await follow(page, 'Secrets');
     await waitForTitle(page, 'Secrets');
@@ -258,7 +258,7 @@ describe('a containment', () => {
     await follow(page, 'Contain or offboard');
     await page.getByLabel('Reason').fill('stolen disk');
     await press(page, 'Dry run');
-    await getRegion(page, 'Would end').getByText(databaseUser).waitFor();
+    await getRegion(page, 'To revoke').getByText(databaseUser).waitFor();
     expect(await readStatus(tokens['web-2'])).toBe(200);
     await confirm(page, 'Contain');
     await page.getByText(/^Revoked: 2 tokens/).waitFor();
@@ -274,20 +274,26 @@ describe('a containment', () => {
     await follow(page, 'Containments');
     await page.getByRole('row', { name: '1 to replace, 1 valid elsewhere' }).waitFor();
     await follow(page, 'entity:web-2');
-    for (const name of [/^Dismiss spiffe/, /^Dismiss auth\/corp/]) {
+    const dismiss = async (name: RegExp): Promise<void> => {
       await page.getByRole('button', { name }).click();
       await page.getByLabel('Reason').fill('disk recovered');
       await press(page.getByRole('dialog'), 'Dismiss');
-    }
-    await page.getByText('Contained: nothing remains').waitFor();
+    };
+    await dismiss(/^Dismiss auth\/corp/);
+    await page.getByText('Contained: 1 valid elsewhere').waitFor();
+    await confirm(page, 'Release');
+    await page.getByText('Released: 1 valid elsewhere').waitFor();
+    await follow(page, 'Home');
+    await page.getByText('entity:web-2: 1 valid elsewhere').waitFor();
+    await page.goBack();
+    await dismiss(/^Dismiss spiffe/);
+    await page.getByText('Released: nothing remains').waitFor();
     const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Export incident record')]);
     expect(JSON.parse(await readFile(await download.path(), 'utf8'))).toMatchObject({
       containment: { name: 'entity:web-2', reason: 'stolen disk' },
       dismissed: { items: [{ reason: 'disk recovered' }, { reason: 'disk recovered' }] },
       is_resolved: true,
     });
-    await confirm(page, 'Release');
-    await page.getByText('Released: nothing remains').waitFor();
     expect(await readStatus(tokens['web-2'])).toBe(403);
   });
 

@@ -115,7 +115,7 @@ function ScalarControl(props: ControlProps): JSX.Element {
         class="mono"
         autocomplete="off"
         list={`${id}-values`}
-        placeholder={field.type === 'duration' ? 'such as 30m or 24h' : ''}
+        placeholder={field.type === 'duration' ? 'such as 30m, 24h or 90d' : ''}
       />
       {field.isOpen ? (
         <datalist id={`${id}-values`}>

@@ -97,7 +97,7 @@ function Preview({ body, preview }: DryRun): JSX.Element {
         <ContainButton body={body} preview={preview} />
       </section>
       <Limits lists={preview} />
-      <CredentialTable title="Would end" list={preview.ending} />
+      <CredentialTable title="To revoke" list={preview.ending} />
       <CredentialTable title="Spared" list={preview.spared} />
       <RemainingLists lists={preview} />
     </>

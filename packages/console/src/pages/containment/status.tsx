@@ -201,7 +201,7 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
           ? null
           : renderDismiss('evidence', 'the incomplete evidence')}
       </Limits>
-      <CredentialTable title="Ending" list={status.ending} />
+      <CredentialTable title="To revoke" list={status.ending} />
       <RemainingLists
         lists={status}
         readFrom={readFrom}

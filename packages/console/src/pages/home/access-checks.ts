@@ -41,15 +41,15 @@ export const accessChecks: readonly Check[] = [
 ];
 
 async function checkContainments(request: Requester): Promise<Finding> {
-  const blocked = (await listContainments(request))
-    .filter(({ state }) => state !== 'released')
-    .toSorted((a, b) => Number(b.state === 'ending') - Number(a.state === 'ending'));
+  // Secrets can remain to be replaced after a release.
+  const order = ['ending', 'contained', 'released'];
+  const all = (await listContainments(request)).toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
   const details: string[] = [];
-  for (const { id, name } of blocked.slice(0, checkedContainmentsMax)) {
+  for (const { id, name } of all.slice(0, checkedContainmentsMax)) {
     const { data } = await callContainment(request, 'status', { principal: id, limit: 1 });
     if (!data.is_resolved) details.push(`${name}: ${summarizeStatus(data)}`);
   }
-  const uncheckedCount = blocked.length - checkedContainmentsMax;
+  const uncheckedCount = all.length - checkedContainmentsMax;
   const summary = details.length === 0 ? 'None is open' : formatCount(details.length, 'open containment');
   return {
     needsAttention: details.length > 0,
@@ -98,7 +98,7 @@ async function checkUnused({ request, homeCache }: Session, nowMs: number): Prom
         : '',
       isRestricted ? 'Only the objects that you may see were checked' : '',
       ...missing.items.map(
-        ({ policy, named_by: { kind, name } }) => `${kind} ${name} names the unknown policy ${policy}`,
+        ({ policy, named_by: { kind, name } }) => `The ${kind} "${name}" names the unknown policy "${policy}"`,
       ),
     ].filter((detail) => detail !== ''),
   };

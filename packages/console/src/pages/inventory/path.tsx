@@ -78,7 +78,7 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
         title={`Who has not read version ${report.current_version?.version}`}
         empty={
           (report.current_version?.version ?? 0) > 1
-            ? `No recorded caller${qualifier} has read only an older version.`
+            ? `No recorded reader${qualifier} still needs to read this version.`
             : undefined
         }
         hint="These callers have read the secret, but no read of this version is recorded."
