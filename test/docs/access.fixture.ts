@@ -81,7 +81,10 @@ export async function setUpShop(node: TestNode): Promise<ShopTokens> {
   };
   const startOrders = async (host: string): Promise<string> => {
     const request = { audience: 'lockstep', workload: { name: 'orders' } };
-    const { data } = await send(await enroll(host), 'spiffe/role/hosts/mintjwt', request);
+    const agent = await enroll(host);
+    const key = publicKey.export({ type: 'spki', format: 'pem' });
+    await send(agent, 'spiffe/role/hosts/mintx509', { public_key: key, workload: request.workload });
+    const { data } = await send(agent, 'spiffe/role/hosts/mintjwt', request);
     const token = await logIn('spiffe/login', { jwt: data.token });
     for (const name of ['stripe', 'db']) await send(token, `secret/data/orders/${name}`);
     await send(token, 'pki/issue/web', { common_name: `${host}.example.org` });

@@ -42,6 +42,15 @@ async function runGuide(page: string, prelude = ''): Promise<string> {
   return stdout;
 }
 
+/** Like {@link runGuide}, but `access` and `contain` get only the documented policy of an on-call operator. */
+async function runIncidentGuide(page: string, prelude = ''): Promise<string> {
+  const guide = readFileSync(join(repositoryRoot, 'docs/access/stolen-host.md'), 'utf8');
+  await node.data('POST', 'sys/policies/acl/on-call', { policy: /^```hcl\n(.*?)^```$/ms.exec(guide)?.[1] });
+  const { auth } = JSON.parse((await node.call('POST', 'auth/token/create', { body: { policies: ['on-call'] } })).text);
+  const selectToken = `case $1 in access | contain) local -x LOCKSTEP_TOKEN=${auth.client_token};; esac`;
+  return await runGuide(page, `lockstep() { ${selectToken}; node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}`);
+}
+
 async function canRead(name: keyof ShopTokens, secret: string): Promise<boolean> {
   return (await node.call('GET', `secret/data/${secret}`, { token: tokens[name] })).status !== 403;
 }
@@ -83,30 +92,30 @@ test('rotate-a-key.md waits until every reader has the new key', async () => {
 });
 
 test('leaked-token.md ends the token without printing it', async () => {
-  const output = await runGuide('leaked-token.md', 'echo "$billing" > leaked-token');
+  const output = await runIncidentGuide('leaked-token.md', 'echo "$billing" > leaked-token');
   expect(output).toMatch(/^secret +secret\/data\/billing\/bank /m);
   expect(output).not.toContain(tokens.billing);
   expect(await canRead('billing', 'billing/bank')).toBe(false);
 });
 
 test("stolen-host.md ends one host's workloads, also after the release", async () => {
-  const output = await runGuide('stolen-host.md', 'echo new > new-password');
+  const output = await runIncidentGuide('stolen-host.md', 'echo new > new-password');
   expect(output).toMatch(/^jwt-svid +spiffe\/role\/hosts\/mintjwt /m);
   expect(output).toMatch(/^Revoked: 2 tokens, 1 secret ID, 1 certificate$/m);
-  expect(output).toContain('Remaining: 1 valid elsewhere.');
+  expect(output).toContain('Remaining: 2 valid elsewhere.');
   expect(await canRead('ordersOnWeb1', 'orders/db')).toBe(false);
   expect(await canRead('ordersOnWeb2', 'orders/db')).toBe(true);
 });
 
 test('departed-colleague.md spares the machines that she enrolled', async () => {
   await node.call('POST', 'auth/approle/role/billing', { token: tokens.mia, body: { token_ttl: '1h' } });
-  expect(await runGuide('departed-colleague.md')).toMatch(/^Spared \([^]*^secret-id +web-1 /m);
+  expect(await runIncidentGuide('departed-colleague.md')).toMatch(/^Spared \([^]*^secret-id +web-1 /m);
   expect(await canRead('mia', 'billing/bank')).toBe(false);
   expect(await canRead('billing', 'billing/bank')).toBe(true);
   expect(await canRead('ordersOnWeb1', 'orders/db')).toBe(true);
 });
 
 test("compromised-ci-job.md ends the job's token, also after the release", async () => {
-  expect(await runGuide('compromised-ci-job.md')).toMatch(/^secret +secret\/data\/deploy\/registry /m);
+  expect(await runIncidentGuide('compromised-ci-job.md')).toMatch(/^secret +secret\/data\/deploy\/registry /m);
   expect(await canRead('ciJob', 'deploy/registry')).toBe(false);
 });
