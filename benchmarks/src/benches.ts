@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { accessBenchmark } from './access/bench-access.ts';
+import { containBenchmark } from './access/bench-contain.ts';
 import { aimsBenchmark } from './aims.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
@@ -33,6 +34,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
   ...scaleBenchmarks,
   access: accessBenchmark,
+  contain: containBenchmark,
   aims: aimsBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,

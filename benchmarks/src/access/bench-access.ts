@@ -149,7 +149,7 @@ async function measureSteps(
 }
 
 /** Returns the highest term, and the longest event loop delay of any node since the previous scrape. */
-async function scrape(cluster: TestCluster): Promise<{ readonly term: number; readonly delayMs: number }> {
+export async function scrape(cluster: TestCluster): Promise<{ readonly term: number; readonly delayMs: number }> {
   const metrics = await Promise.all(cluster.nodes.map((node) => node.call('GET', 'sys/metrics')));
   const readMax = (name: string): number =>
     Math.max(...metrics.map(({ text }) => Number(new RegExp(`^${name} (.+)`, 'm').exec(text)?.[1])));

@@ -1,5 +1,5 @@
 // Fills a cluster with services, hosts and workloads. Each host logs in with its own AppRole and mints the
-// SVIDs of ten workloads. Each workload logs in, and reads nine secrets of its service and one that all services share.
+// SVIDs of ten workloads. Each workload logs in, and reads up to nine secrets of its service and one that all share.
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
 
 export interface WorkloadSizes {
   readonly workloads: number;
-  /** At least 20 for each policy. Half of them are never read. */
+  /** At least 2 for each policy, and 18 for nine reads by each workload. Half of them are never read. */
   readonly secrets: number;
   /** The number of services. Each has one policy and one login role. */
   readonly policies: number;
@@ -83,9 +83,16 @@ export async function seedWorkloads(
     writeFileSync(`${kept}.json`, JSON.stringify(seed));
   }
   await cluster.start();
+  await growCluster(cluster, nodes);
+  return seed.hosts;
+}
+
+/** Adds voters to a cluster of one node until it has `nodes`. */
+export async function growCluster(cluster: TestCluster, nodes: number): Promise<void> {
+  // Otherwise, each new node would apply every write of the seed.
+  if (nodes > 1) await cluster.first.data('POST', 'sys/storage/raft/compact', {});
   for (let n = 2; n <= nodes; n++) await (await cluster.createNode(`node-${n}`)).joinThrough(cluster.first);
   for (const node of cluster.nodes) await node.waitUntilVoter(cluster.first);
-  return seed.hosts;
 }
 
 async function createSeed(cluster: TestCluster, sizes: WorkloadSizes, report: Report): Promise<Seed> {
@@ -146,7 +153,7 @@ async function seedHost(send: Send, host: number, sizes: WorkloadSizes): Promise
     const svid = await send('spiffe/role/hosts/mintjwt', { audience: 'lockstep', workload: { name: role } }, token);
     const own = getField(await send('auth/spiffe/login', { role, jwt: getField(svid, 'token') }, ''), 'client_token');
     const first = Math.floor(n / sizes.policies) * ownSecretsPerWorkload;
-    for (let key = first; key < first + ownSecretsPerWorkload; key++)
+    for (let key = first; key < first + Math.min(ownSecretsPerWorkload, usedPerService); key++)
       await send(`secret/data/${role}/key-${key % usedPerService}`, undefined, own);
     await send(sharedSecretPath, undefined, own);
     workloadTokens.push(own);
@@ -169,7 +176,8 @@ type Task = (send: Send, index: number) => Promise<unknown>;
 const connectionsMax = 32;
 const attemptsMax = 100;
 
-async function runTasks(node: TestNode, count: number, task: Task): Promise<void> {
+/** Runs `task` `count` times, over several connections. */
+export async function runTasks(node: TestNode, count: number, task: Task): Promise<void> {
   let next = 0;
   const ca = readFileSync(node.caFile, 'utf8');
   const work = async (): Promise<void> => {
