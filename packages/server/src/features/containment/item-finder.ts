@@ -69,6 +69,8 @@ class ItemFinder {
   readonly #items = new Map<string, ContainmentItem>();
   readonly #problems = new Set<string>();
   readonly #expandedFolders = new Set<string>();
+  /** The namespaces in which the principal obtained certificates. */
+  readonly #issuingNamespaces = new Set<NamespaceId>();
   readonly #pacer = { yieldedAtMs: performance.now() };
   #checks = 0;
   #hasDerived = false;
@@ -102,14 +104,22 @@ class ItemFinder {
     if (this.#problems.size > 0)
       await this.#addAllowed([...callers, ...tally.callers.values()], [...entityIds][0] ?? '');
     const items = [...this.#items.values()];
-    if (
-      items.some(({ kind }) => kind === 'certificate') &&
-      listItemMounts(host, scope).some(({ engine }) => engine === 'cert')
-    )
-      this.#problems.add(
-        'Logins with its unstored certificates are not blocked. Check the logins of the cert auth method.',
-      );
+    await this.#checkCertificateLogins(items.some(({ kind }) => kind === 'certificate'));
     return { items, problems: [...this.#problems] };
+  }
+
+  /** A login finds a certificate's links only if it is stored in the login's namespace or in an ancestor. */
+  async #checkCertificateLogins(hasUnstored: boolean): Promise<void> {
+    const { host, tally } = this.#search;
+    const report = (which: string): void =>
+      void this.#problems.add(`Logins with its ${which} are not blocked. Check the logins of the cert auth method.`);
+    if (!hasUnstored && this.#issuingNamespaces.size === 0) return;
+    for await (const scope of scanScopes(host, tally.scope)) {
+      if (!listItemMounts(host, scope).some(({ engine }) => engine === 'cert')) continue;
+      if (hasUnstored) report('unstored certificates');
+      if ([...this.#issuingNamespaces].some((id) => !isWithin(scope, id)))
+        report('certificates from another namespace');
+    }
   }
 
   /** Uses are recorded by entity, so a contained credential also gets those of its holder's other credentials. */
@@ -155,6 +165,7 @@ class ItemFinder {
     const predatesKvUpgrade = mount?.engine === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
     const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
     this.#hasDerived ||= capability === 'update' && derivingPathPattern.test(use.path);
+    if (mount?.engine === 'pki' && capability === 'update') this.#issuingNamespaces.add(scope.id);
     if (isMerged) await this.#addFolder(use);
     for (const exposure of isMerged ? [] : listExposures(mount)) {
       const name = exposure.capability === capability ? exposure.pattern.exec(path)?.[1] : undefined;
