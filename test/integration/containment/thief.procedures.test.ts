@@ -1,0 +1,159 @@
+// Two hosts of one service obtain the same kinds of credentials, and one host is contained. The other host shows that
+// each check can succeed. Each test continues from the previous one. LDAP, AWS and browser logins are not tried.
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
+import { startWebhookReceiver, type WebhookReceiver } from '../events/receiver.fixture.ts';
+import { type Credential, isAccepted, Thief } from './thief.fixture.ts';
+import { configureSite, enrollHost, type HostLogins, hostPolicy, type Site, startSite } from './thief-site.fixture.ts';
+
+type Host = { readonly thief: Thief; readonly logins: HostLogins; readonly receiver: WebhookReceiver };
+type Item = { readonly namespace: string; readonly path: string; readonly valid_until: string | null };
+
+const resources = new AsyncDisposableStack();
+let site: Site;
+let stolen: Host;
+let other: Host;
+let countAtSnapshot: number;
+let principal = 'web-1';
+
+beforeAll(async () => {
+  site = resources.use(await startSite());
+  await configureSite(site);
+  [stolen, other] = [await setUpHost('web-1'), await setUpHost('web-2')];
+  await lockstep(`snapshot save ${site.node.folder}/before.snapshot`);
+  countAtSnapshot = stolen.thief.credentials.length;
+});
+afterAll(() => resources.disposeAsync());
+
+async function setUpHost(name: string): Promise<Host> {
+  const [thief, receiver] = [new Thief(site, name), resources.use(await startWebhookReceiver())];
+  const logins = await enrollHost(site, name);
+  await thief.takeEverything(logins);
+  await thief.createWebhook(receiver.fields);
+  return { thief, logins, receiver };
+}
+
+async function lockstep(line: string): Promise<void> {
+  const { folder, http, caFile, rootToken } = site.node;
+  const env = { ...process.env, HOME: folder, LOCKSTEP_ADDR: http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken };
+  const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+  await promisify(execFile)(process.execPath, [cli, ...line.split(' ')], { env });
+}
+
+function writeFile(name: string, content: string): string {
+  writeFileSync(join(site.node.folder, name), content);
+  return join(site.node.folder, name);
+}
+
+async function waitForRevocations(): Promise<JsonFields> {
+  return await waitUntil(async () => {
+    const status = await site.node.data('POST', 'sys/containment/status', { principal, limit: 1_000 });
+    return getAt(status, 'containment.state') !== 'ending' && getAt(status, 'ending.total') === 0 && status;
+  });
+}
+
+async function listNames(credentials: readonly Credential[], validity: boolean): Promise<readonly string[]> {
+  const names = new Set<string>();
+  for (const { name, isValid } of credentials) if (((await isValid?.()) ?? true) === validity) names.add(name);
+  return [...names];
+}
+
+async function expectContained(): Promise<void> {
+  const status = await waitForRevocations();
+  const items: readonly Item[] = ['valid_elsewhere', 'replace', 'review'].flatMap((list) => Object(status[list]).items);
+  const isListed = ({ listedAs, expiresMs = 0 }: Credential): boolean =>
+    listedAs instanceof RegExp
+      ? listedAs.test(String(getAt(status, 'evidence.problems')))
+      : items.some(
+          ({ namespace, path, valid_until }) =>
+            namespace + path === listedAs && (valid_until === null || Date.parse(valid_until) >= expiresMs),
+        );
+  const unlisted = stolen.thief.credentials.filter((each) => !isListed(each));
+  const reusable = other.thief.credentials.filter(({ hasUseLimit }) => hasUseLimit !== true);
+  expect({ survived: await listNames(unlisted, true), harmed: await listNames(reusable, false) }).toEqual({
+    survived: [],
+    harmed: [],
+  });
+  const { length } = other.receiver.requests;
+  await site.node.data('POST', 'secret/data/events', { data: {} });
+  await waitUntil(() => other.receiver.requests.length > length);
+  expect(stolen.receiver.requests).toEqual([]);
+}
+
+test('ends or lists every credential of a thief who keeps deriving', async () => {
+  const deriving = ['', '', 'team/'].map((prefix) =>
+    waitUntil(async () => !(await isAccepted(stolen.thief.deriveChain(prefix)))),
+  );
+  await stolen.thief.deriveChain('');
+  await Promise.all([lockstep('contain -yes web-1'), ...deriving]);
+  principal = String(getAt(await waitForRevocations(), 'containment.id'));
+  await expectContained();
+  const limited = other.thief.credentials.filter(({ hasUseLimit }) => hasUseLimit);
+  expect(await listNames(limited, false)).toEqual([]);
+});
+
+const objects = {
+  'identity/entity/name/web-1': { disabled: false, policies: ['hosts'] },
+  'auth/approle/role/web-1': { token_policies: ['hosts'], token_ttl: '10h' },
+};
+
+test('holds after apply', async () => {
+  await lockstep(`apply -yes -f ${writeFile('cluster.yaml', JSON.stringify({ objects }))}`);
+  await expectContained();
+});
+
+test("holds after an import of the host's role", async () => {
+  const source = resources.adopt(await startTestNode(), (node) => node.close());
+  await source.data('POST', 'sys/auth/approle', { type: 'approle' });
+  await source.data('POST', 'sys/policies/acl/hosts', { policy: hostPolicy });
+  await source.data('POST', 'auth/approle/role/web-1', { role_id: 'web-1', token_policies: 'hosts', token_ttl: 9_000 });
+  await lockstep(
+    `import vault --overwrite --from ${source.http} --from-token-file ${writeFile('token', source.rootToken)}`,
+  );
+  expect(await site.node.data('GET', 'auth/approle/role/web-1')).toMatchObject({ token_ttl: 9_000 });
+  await expectContained();
+});
+
+test('holds after the restore of an earlier snapshot', async () => {
+  // A restore forgets later certificates and their revocations, so the status can only report them.
+  const { credentials } = stolen.thief;
+  for (const [at, each] of credentials.entries())
+    if (at >= countAtSnapshot && /^(?:team\/)?(?:pki\/sign\/web|chain cert)$/.test(each.name))
+      credentials[at] = { ...each, listedAs: /rollback/ };
+  await lockstep(`snapshot restore ${site.node.folder}/before.snapshot`);
+  await site.node.until('leases resume', (node) => node.data('POST', 'sys/leases/resume', {}));
+  await expectContained();
+});
+
+test('holds after a merge of the entity', async () => {
+  const { id } = await site.node.data('GET', 'identity/entity/name/web-1');
+  const target = await site.node.data('POST', 'identity/entity', { name: 'merged' });
+  await site.node.data('POST', 'identity/entity/merge', { from_entity_ids: [id], to_entity_id: target['id'] });
+  await expectContained();
+});
+
+test('holds after the deletion of the entity', async () => {
+  await site.node.data('DELETE', 'identity/entity/name/merged');
+  await expectContained();
+});
+
+test('holds after a release', async () => {
+  const { node, kubernetes } = site;
+  await expect(node.data('POST', 'sys/containment/release', { principal })).rejects.toThrow('could log in again');
+  await node.data('POST', 'auth/userpass/users/web-1/password', { password: 'replaced' });
+  kubernetes.accounts.delete('shop/web-1');
+  await node.data('POST', 'pki/revoke', { certificate: stolen.logins.cert.cert });
+  await node.data('POST', 'auth/cert/crls/pki', { crl: (await node.call('GET', 'pki/crl/pem')).text });
+  const items = ['auth/kubernetes/login/shop/web-1', 'auth/cert/login/web-1'];
+  await node.data('POST', 'sys/containment/dismiss', { principal, items });
+  await node.data('POST', 'sys/containment/release', { principal });
+  await node.data('POST', 'auth/userpass/login/web-1', { password: 'replaced' });
+  await expectContained();
+});
