@@ -191,6 +191,14 @@ describe('a plan', () => {
     await restorePolicy();
   });
 
+  test('needs confirmation if it is too large to check', async () => {
+    const policies = Object.fromEntries(
+      [1, 2, 3, 4].map((at) => [`large-${at}`, `${policy}\n#${'a'.repeat(400_000)}`]),
+    );
+    const { code, err } = await lockstep(`apply ${writeClusterFile({ policies })}`);
+    expect([code, err]).toEqual([1, expect.stringContaining('continue without an impact check')]);
+  });
+
   test('sends no secret value', async () => {
     const file = writeClusterFile({
       objects: { 'auth/userpass/users/new': { password: 'not-for-impact', token_policies: ['visible'] } },

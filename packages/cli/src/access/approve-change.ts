@@ -4,10 +4,9 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { type CheckResult, createLocalError, runCheck } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { type Change, countImpactedCallers, formatImpact, type Impact, readImpact } from './impact.ts';
+import { type Change, listImpactConfirmations, formatImpact, type Impact, readImpact } from './impact.ts';
 import { tableRowsDefault } from './read-report.ts';
 import { resolveLimit } from './report-command.ts';
-import { formatCount } from './report-text.ts';
 
 export interface ImpactOptions {
   readonly yes?: boolean;
@@ -35,9 +34,8 @@ export async function approveChange(session: CommandSession, change: Change, opt
   const impact = await readImpact(api, changes, tableRowsDefault);
   const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && classifyImpact(impact) === 'none');
   if (!isQuiet) terminal.printError(formatImpact(impact, changes));
-  const count = countImpactedCallers(impact);
-  if (count > 0 && mode === 'confirm' && options.yes !== true)
-    await requireConfirmation(terminal, `deny ${formatCount(count, 'caller')}`);
+  if (mode === 'confirm' && options.yes !== true)
+    for (const action of listImpactConfirmations(impact)) await requireConfirmation(terminal, action);
   return true;
 }
 

@@ -19,10 +19,15 @@ export type Change = Omit<ProposedChange, 'fields'> & { readonly fields?: JsonOb
 
 export type Impact =
   | { readonly kind: 'checked'; readonly report: ImpactReport }
-  /** `unsupported` means that the server is Vault or OpenBao. */
-  | { readonly kind: 'failed' | 'unsupported'; readonly reason: string };
+  /**
+   * `unsupported` means that the server is Vault or OpenBao. `refused` means that this token or cluster cannot check any
+   * change. `failed` means that this check was too large, or that the server could not finish it.
+   */
+  | { readonly kind: 'failed' | 'refused' | 'unsupported'; readonly reason: string };
 
 const impactPath = 'sys/access/impact';
+/** The server's limit for one report. */
+const changesMax = 5_000;
 
 /** Asks which recorded uses the changes would deny, and returns at most `limit`. Throws only if it cannot connect. */
 export async function readImpact(api: ApiClient, changes: readonly Change[], limit: number): Promise<Impact> {
@@ -32,8 +37,9 @@ export async function readImpact(api: ApiClient, changes: readonly Change[], lim
     return { kind: 'checked', report: await readReport<ImpactReport>(api, query) };
   } catch (error) {
     if (!(error instanceof CliError) || error instanceof CliConnectionError) throw error;
+    const isRefused = error.status === 400 ? changes.length <= changesMax : [403, 404, 405].includes(error.status ?? 0);
     return {
-      kind: 'failed',
+      kind: isRefused ? 'refused' : 'failed',
       reason: error.status === 403 ? `the token may not use ${impactPath}` : summarizeFailure(error),
     };
   }
@@ -50,8 +56,11 @@ function summarizeFailure({ message }: CliError): string {
   return message.split('\n* ').at(-1) ?? message;
 }
 
-export function countImpactedCallers(impact: Impact | undefined): number {
-  return impact?.kind === 'checked' ? impact.report.caller_count : 0;
+/** Returns the actions that the user must confirm, if any. */
+export function listImpactConfirmations(impact: Impact | undefined): readonly string[] {
+  if (impact?.kind === 'failed') return ['continue without an impact check'];
+  const count = impact?.kind === 'checked' ? impact.report.caller_count : 0;
+  return count === 0 ? [] : [`deny ${formatCount(count, 'caller')}`];
 }
 
 /** Formats the callers that would be denied, and all that limits this answer. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { countImpactedCallers } from '../access/impact.ts';
+import { listImpactConfirmations } from '../access/impact.ts';
 import { formatCount } from '../access/report-text.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
@@ -155,11 +155,10 @@ async function approvePlan(
       'Nothing was changed. Correct the file, apply it as another administrator, or pass --force.',
     );
   const deleted = steps.filter(({ kind }) => kind === 'delete').length;
-  const denied = countImpactedCallers(impact);
   const reenabled = steps.filter(({ reenables }) => reenables).length;
   const actions = [
     ...(deleted === 0 ? [] : [`delete ${formatCount(deleted, 'resource')}`]),
-    ...(denied === 0 ? [] : [`deny ${formatCount(denied, 'caller')}`]),
+    ...listImpactConfirmations(impact),
     ...(reenabled === 0 ? [] : [`re-enable ${formatCount(reenabled, 'disabled entity', 'disabled entities')}`]),
   ];
   if (actions.length > 0 && yes !== true) await requireConfirmation(terminal, actions.join(' and '));
