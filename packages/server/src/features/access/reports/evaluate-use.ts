@@ -2,6 +2,7 @@
 import type { Capability, Operation } from '@lockstep/contract/engine';
 import { expandTemplateRule } from '@lockstep/policy/acl';
 import type { CompiledPolicy } from '@lockstep/policy/compile';
+import { buildSamplePath } from '@lockstep/policy/pattern-overlap';
 import {
   type AclRequestPath,
   getEffectiveCapabilities,
@@ -88,8 +89,10 @@ function findFolderLoss(folder: string, capability: Capability, before: Access, 
     : undefined;
 }
 
-/** A subscriber depends on the rules for events that have not happened yet. */
+/** A subscriber depends on the rules for events that have not happened yet. A new rule can override them. */
 function hasLostEventRule(before: Access, after: Access): boolean {
+  const allows = ({ acl }: Access, path: string): boolean => acl.capabilities(path).includes('subscribe');
+  if (listSamplePaths(after, '').some((path) => allows(before, path) && !allows(after, path))) return true;
   const kept = describeRulesBelow(after, '', 'subscribe');
   return [...describeRulesBelow(before, '', 'subscribe')].some(
     ([text, rule]) => rule.capabilities.has('subscribe') && !kept.has(text),
@@ -120,7 +123,16 @@ export function getLayerPrefix({ scope }: Access, layer: Pick<Layer, 'scope'>): 
 
 const mergedRules = new WeakMap<Layer['acl'], readonly Rule[]>();
 
-export function listRulesBelow(access: Access, layer: Layer, folder: string): readonly Rule[] {
+/** Returns a path below `folder` for each rule that applies there. */
+export function listSamplePaths(access: Access, folder: string): readonly string[] {
+  return access.grants.flatMap((layer) => {
+    const prefix = getLayerPrefix(access, layer);
+    const rules = listRulesBelow(access, layer, folder);
+    return rules.map(({ pattern }) => buildSamplePath(pattern, prefix + folder).slice(prefix.length));
+  });
+}
+
+function listRulesBelow(access: Access, layer: Layer, folder: string): readonly Rule[] {
   const prefix = getLayerPrefix(access, layer) + folder;
   const rules = mergedRules.get(layer.acl) ?? layer.acl.rules();
   mergedRules.set(layer.acl, rules);

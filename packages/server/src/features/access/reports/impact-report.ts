@@ -230,9 +230,11 @@ function listPathEffects({ host }: ReportContext, stage: Stage, use: Use): reado
   const { scope, path, capability, isMerged, isMissing } = use;
   const mount = isMissing || objects.size === 0 ? undefined : resolveMount(host, scope, 'read', path);
   const object = (isMerged ? findConsumedPrefix : findConsumedObject)(mount, capability);
+  const effect = object === undefined ? undefined : objects.get(scope.path + object);
+  const hasLaterVersion = (use.revision?.version ?? 0) > (effect?.version ?? Infinity);
   return listApplied(stage, [
     ...[...scope.ancestors, scope.id, use.mount ?? ''].map((id) => removed.get(id)),
-    object === undefined ? undefined : objects.get(scope.path + object),
+    hasLaterVersion ? undefined : effect,
     findWriteEffect(stage, use),
   ]);
 }
@@ -262,8 +264,14 @@ function listLostMounts(context: ReportContext, { plan: { removed } }: Stage, ca
     .map((effect) => ({ ...effect, isCertain: false }));
 }
 
-function listLoginKeys({ scope, role, loginMount, entityId }: Caller): readonly string[] {
-  return [...(role === undefined ? [] : [getRoleKey(scope, role.path)]), loginMount || entityId];
+function listLoginKeys(caller: Caller): readonly string[] {
+  const { scope, role } = caller;
+  return [...(role === undefined ? [] : [getRoleKey(scope, role.path)]), getIssuerKey(caller)];
+}
+
+/** Returns the auth mount or the entity that issues a caller's tokens. An orphan has only a link to its creator. */
+function getIssuerKey({ loginMount, entityId, linkedEntities }: Caller): string {
+  return loginMount || entityId || (linkedEntities.at(-1)?.entityId ?? '');
 }
 
 /** Lists what a caller can be after its next login. A change of a directory's group or a parent's role may or may not apply to it. */
@@ -275,7 +283,7 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
     for (const name of removed) policies.delete(name);
     for (const name of added) policies.add(name);
   }
-  const shared = list(caller.loginMount || caller.entityId);
+  const shared = list(getIssuerKey(caller));
   for (const name of shared.flatMap(({ removed }) => removed)) policies.delete(name);
   const next = {
     scope: caller.scope,

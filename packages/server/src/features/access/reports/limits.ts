@@ -17,3 +17,9 @@ export const cachedTargetsMax = 20_000;
 export const choicesPerErrorMax = 20;
 /** Maximum size of the policies that `tighten` compares with, in bytes. They take up to twenty times as much memory. */
 export const companionsSizeMax: number = 8 * 1024 * 1024;
+/** Maximum size of the records that the changes of one report write in memory. Each change copies its whole record. */
+export const overlayBytesMax: number = 32 * 1024 * 1024;
+/** Maximum length of the names and values in a response, which is serialized without yielding. Each rule repeats its groups. */
+export const reportLengthMax: number = 8 * 1024 * 1024;
+/** Minimum default period in a cluster that is older than its record. It includes work that runs once a month. */
+export const upgradedPeriodMsMin: number = 32 * 86_400_000;

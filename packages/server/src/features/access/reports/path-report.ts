@@ -70,6 +70,10 @@ async function addNotes(context: ReportContext, located: LocatedPath, shortPath:
   const { host, notes } = context;
   if (target === 'missing-secret') notes.add(`No secret exists at ${shortPath}. Check the spelling of the path.`);
   if (target === 'folder') notes.add(`${shortPath} is a folder. The report covers the paths below ${path}.`);
+  if ((located.secret?.version ?? 0) > 1)
+    notes.add(
+      'Hosts that share a login, such as an AppRole, are one caller. If one has read the current version, the others may still lack it.',
+    );
   if (isPublic === true)
     notes.add('Anyone can use this path without a token. Of such requests, only logins are recorded.');
   if (listForwardedPaths(context, scope).some((mount) => path.startsWith(mount)))

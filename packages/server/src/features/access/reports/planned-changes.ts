@@ -18,6 +18,7 @@ import { findGrant, type Grant, listGrantSources } from '../grants.ts';
 import { listForwardedPaths, type ReportContext } from './context.ts';
 import { hasAcmeClients, listFolders, listObjectTypes, readSettings } from './engine-objects.ts';
 import type { Loss } from './evaluate-use.ts';
+import { overlayBytesMax } from './limits.ts';
 import { type Change, type Simulation, simulateChange, throwUnevaluated } from './simulate-change.ts';
 import { StateOverlay } from './state-overlay.ts';
 import { listRolePolicies } from './subjects.ts';
@@ -25,6 +26,8 @@ import { listRolePolicies } from './subjects.ts';
 export interface Effect extends Loss {
   /** The index of the change. */
   readonly change: number;
+  /** The newest deleted version of a secret whose current version remains. */
+  readonly version?: number;
 }
 
 /** A change to the policies that a role gives. */
@@ -83,6 +86,8 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
   };
   for (const [index, { operation, namespace, path: given, fields }] of inputs.entries()) {
     await context.pace();
+    if (plan.overlay.bytes > overlayBytesMax)
+      throw new LockstepError('too-large', `the changes write more than ${overlayBytesMax} bytes; check fewer at once`);
     const segments = `${namespace}/${given}`.split('/').filter((segment) => segment !== '');
     const { scope, path } = descendByPath(context.host, context.scope, segments.join('/'));
     if (listFolders(`${path}/`).some((folder) => plan.created.has(scope.path + folder))) continue;
@@ -105,6 +110,7 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
 }
 
 const unknownEffect = 'the effect of this change on callers is not known';
+const unknownAcmeClients = 'the requests of ACME clients are not recorded';
 
 async function addChange(context: ReportContext, plan: Plan, change: Change): Promise<void> {
   const { scope, path, operation } = change;
@@ -121,7 +127,7 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   }
   const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
   const routed = { ...change, path: storedPath, mount, match: found.match };
-  if (path.startsWith('sys/')) return addSystemChange(context, plan, routed);
+  if (path.startsWith('sys/')) return await addSystemChange(context, plan, routed);
   if (path.startsWith('auth/')) return await addLoginChange(context, plan, routed);
   if (listObjectTypes(mount)[0]?.kind === 'secret') return addSecretChange(context, plan, routed);
   return await addObjectChange(context, plan, routed);
@@ -131,11 +137,12 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
 const harmlessField =
   /^(?:(?:token_|default_|secret_id_)?(?:explicit_)?(?:max_)?ttl|(?:token_|rotation_)?period|display_name)$/;
 
-function addSystemChange(
-  { host }: ReportContext,
+async function addSystemChange(
+  context: ReportContext,
   plan: Plan,
   { scope, path, operation, index, match }: RoutedChange,
-): void {
+): Promise<void> {
+  const { host } = context;
   if (operation === 'write' && /^(?:audit\/|policies\/password\/|events\/webhooks\/)|\/tune$/.test(match.route.path))
     return;
   const [, kind] = /^(mounts|auth|namespaces)\/:\w+\*?$/.exec(match.route.path) ?? [];
@@ -145,14 +152,16 @@ function addSystemChange(
   const namespace = child.path === '' && child.scope.id !== scope.id ? child.scope : undefined;
   const id = (kind === 'namespaces' ? namespace : readMountTable(host.state(scope.mounts.system)).byPath.get(folder))
     ?.id;
-  const isFree = child.scope.id === scope.id && resolveMount(host, scope, 'read', folder) === undefined;
+  const mount = resolveMount(host, scope, 'read', folder);
+  const isFree = child.scope.id === scope.id && mount === undefined;
   if (operation === 'write' && isFree) plan.created.add(scope.path + folder);
   if (operation === 'write' || id === undefined) return;
   plan.removed.set(id, { change: index, isCertain: true, reason: `${folder} is deleted` });
   plan.paths.set(scope.path + folder, child);
+  if (mount !== undefined && (await hasAcmeClients(context, scope, mount))) throwUnevaluated(unknownAcmeClients);
 }
 
-function addSecretChange({ host, call }: ReportContext, plan: Plan, change: RoutedChange): void {
+function addSecretChange({ host, call, notes }: ReportContext, plan: Plan, change: RoutedChange): void {
   const { scope, mount, match, operation, fields, index } = change;
   const name = match.parameters['path'] ?? '';
   const path = `${mount.view.path}${listObjectTypes(mount)[0]?.folder}${name}`;
@@ -162,11 +171,15 @@ function addSecretChange({ host, call }: ReportContext, plan: Plan, change: Rout
     else if ('cas_required' in fields || 'delete_version_after' in fields) throwUnevaluated(unknownEffect);
     return;
   }
+  if (operation === 'write')
+    notes.add('Readers of a later version are omitted, even if they also request a deleted one by its number.');
   const current = findSecretSummary(host.state(mount.view.id), name, call.now);
   if (current === undefined) return;
-  const isCertain = operation === 'delete' || parseNames('versions', fields).map(Number).includes(current.version);
+  const versions = parseNames('versions', fields).map(Number);
+  const isCertain = operation === 'delete' || versions.includes(current.version);
   const reason = isCertain ? 'the secret is deleted' : 'an older version of the secret is deleted';
-  addObjectEffect(plan, scope.path + path, { change: index, isCertain, reason });
+  const version = Math.max(plan.objects.get(scope.path + path)?.version ?? 0, ...versions);
+  addObjectEffect(plan, scope.path + path, { change: index, isCertain, reason, ...(isCertain ? {} : { version }) });
   plan.paths.set(scope.path + path, { scope, path });
   const keepsMetadata = mount.engine.kind === 'kv' && section !== 'metadata';
   for (const route of isCertain ? mount.engine.routes : []) {
@@ -189,7 +202,7 @@ async function addObjectChange(context: ReportContext, plan: Plan, change: Route
   const reason = isCertain ? `${path} is deleted` : `${changed} changes, and parameters are not recorded`;
   addObjectEffect(plan, scope.path + path, { change: index, isCertain, reason });
   plan.paths.set(scope.path + mount.view.path, { scope, path: mount.view.path });
-  if (await hasAcmeClients(context, scope, mount)) throwUnevaluated('the requests of ACME clients are not recorded');
+  if (await hasAcmeClients(context, scope, mount)) throwUnevaluated(unknownAcmeClients);
 }
 
 function addObjectEffect({ objects }: Plan, key: string, effect: Effect): void {

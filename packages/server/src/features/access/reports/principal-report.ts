@@ -99,7 +99,9 @@ async function describeAccess(
       if (reference !== null) groups.set(group.id, { group: reference, through: chain.slice(0, -1) });
     }
     for (const assignment of listAssignments(context, holder)) {
-      const key = JSON.stringify(assignment.reported);
+      await context.pace();
+      const { policy, role, groups: chain } = assignment.reported;
+      const key = JSON.stringify([policy.namespace, policy.name, role?.path, chain.at(-1)?.path]);
       if (assignments.get(key)?.isStale !== false)
         assignments.set(key, { ...assignment, isStale: holder.isStale === true });
     }

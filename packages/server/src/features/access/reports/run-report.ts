@@ -12,7 +12,7 @@ import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../cluster/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
-import { gapsPerReportMax } from './limits.ts';
+import { gapsPerReportMax, reportLengthMax, upgradedPeriodMsMin } from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 
@@ -51,7 +51,11 @@ async function buildInTurn(
   const flush = await flushMembers();
   const record = readEvidence(host, scope, flush, { withDescendants: true });
   const startMs = fields.since === 0 ? record.startMs : Math.max(0, flush.nowMs - fields.since * 1_000);
-  const evidence = formatEvidence(record, startMs, flush.nowMs);
+  const evidence = formatEvidence(
+    record,
+    fields.since === 0 ? getDefaultStartMs(record, flush.nowMs) : startMs,
+    flush.nowMs,
+  );
   const visibility = new Visibility(host, call, path);
   const { restriction } = visibility;
   const notes = new Set(restriction === undefined ? [] : [restriction]);
@@ -59,7 +63,23 @@ async function buildInTurn(
   const context = { host, call, scope, current, visibility, range: fields, startMs, evidence, notes, pace };
   const queue = path === 'sys/access/unused' ? unusedQueues : queues;
   const body = await queue.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
+  requireBoundedLength(body);
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
+}
+
+/** The record of an upgraded cluster starts with a gap. Until it is long enough, it lacks some of the existing clients. */
+function getDefaultStartMs({ startMs, gaps }: UseEvidence, nowMs: number): number {
+  return gaps[0]?.fromMs === 0 ? Math.min(startMs, nowMs - upgradedPeriodMsMin) : startMs;
+}
+
+function requireBoundedLength(body: JsonObject): void {
+  let length = 0;
+  JSON.stringify(body, (name, value: unknown) => {
+    length += name.length + (typeof value === 'string' ? value.length : 1);
+    if (length > reportLengthMax)
+      throw new LockstepError('too-large', `the report exceeds ${reportLengthMax} characters; lower limit`);
+    return typeof value === 'string' ? undefined : value;
+  });
 }
 
 function createPacer(signal: AbortSignal): () => Promise<void> {

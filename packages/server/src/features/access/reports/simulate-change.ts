@@ -33,11 +33,11 @@ export function throwUnevaluated(reason: string): never {
 
 /** Applies a change to the overlay. It accepts the names that a cluster file has in place of IDs, and throws the handler's errors. */
 export async function simulateChange(context: ReportContext, simulation: Simulation, change: Change): Promise<void> {
+  const withheld = Object.keys(change.fields).find((name) => change.fields[name] === null);
+  if (withheld !== undefined) throwUnevaluated(`the value of ${withheld} is not known`);
   const { aliases, members, member_groups: groups, ...rest } = change.fields;
   const resolve = (kind: Kind, names: Json): readonly string[] =>
-    memberList
-      .parse('members', names ?? [])
-      .map((name) => resolveMember(context, simulation, { ...change, kind, name }));
+    memberList.parse('members', names).map((name) => resolveMember(context, simulation, { ...change, kind, name }));
   const fields = {
     ...rest,
     ...(members === undefined ? {} : { member_entity_ids: resolve('entity', members) }),

@@ -11,6 +11,8 @@ interface Write {
 export class StateOverlay {
   /** Counts the reads of overwritten keys. Work that leaves it unchanged has the same result without the overlay. */
   hits = 0;
+  /** The size of all written keys and values. */
+  bytes = 0;
   readonly #base: Pick<StateReader, 'state'>;
   readonly #writes = new Map<MountId, Map<string, Write[]>>();
 
@@ -56,6 +58,7 @@ export class StateOverlay {
     const writes = this.#writes.get(mount) ?? new Map<string, Write[]>();
     this.#writes.set(mount, writes);
     const put = (key: string, value?: Uint8Array): void => {
+      this.bytes += key.length + (value?.length ?? 0);
       writes.set(key, [...(writes.get(key) ?? []), { step, value }]);
     };
     return { ...this.read(mount), put, delete: put, wake: () => {}, setCondition: () => {} };

@@ -1,6 +1,6 @@
 import type { AccessCondition, Page, PathGrant, ReportedRule } from '@lockstep/contract/access-reports';
 import { rootPolicyName } from '@lockstep/policy/built-in';
-import { buildSamplePath, fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';
+import { fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { type AclRequestPath, getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { canMatchUnderPrefix, comparePatterns, matchesPath, type Permissions } from '@lockstep/policy/rule';
@@ -9,7 +9,7 @@ import type { ReportContext } from './context.ts';
 import {
   getLayerPrefix,
   listEffectiveRules,
-  listRulesBelow,
+  listSamplePaths,
   listSourceRules,
   type SourceRule,
 } from './evaluate-use.ts';
@@ -91,11 +91,7 @@ function evaluate(context: ReportContext, { access, principal }: VisibleHolder, 
 }
 
 function listSamples({ visibility }: ReportContext, access: Access, folder: string): readonly AclRequestPath[] {
-  const samples = access.grants.flatMap((layer) => {
-    const prefix = getLayerPrefix(access, layer);
-    const rules = listRulesBelow(access, layer, folder);
-    return rules.map(({ pattern }) => buildSamplePath(pattern, prefix + folder).slice(prefix.length));
-  });
+  const samples = listSamplePaths(access, folder);
   return [folder, ...samples.filter((path) => visibility.showsPath(access.scope, path))].map((path) => ({ path }));
 }
 
