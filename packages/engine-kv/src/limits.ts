@@ -44,3 +44,5 @@ export const detailedListKeysMax = 2_000;
 export const versionsComparedPerWriteMax: number = retainedVersionsDefault;
 /** Maximum length of each field of an imported author. It equals the limit of a token's display name. */
 export const authorFieldLengthMax = 128;
+/** Bounds the history of a secret whose replacement is detected, and so the time and size of its fingerprint. */
+export const fingerprintLimits = { versions: 100, values: 128, bytes: 262_144 } as const;

@@ -225,7 +225,8 @@ test('records a new value of an unversioned secret, follows a remount, and ends 
   await sweepExpiredRecords(node.host, getDeadline());
   expect(await listUses('moved')).toEqual([]);
   await sweepUses();
-  expect((await listKeys()).join()).not.toContain(uses[0]?.caller.id);
+  const kept = (await listKeys()).filter((key) => key.startsWith('use/') && key.endsWith(uses[0]?.caller.id ?? ''));
+  expect(kept).toEqual([expect.stringContaining('/(deleted)/')]);
 });
 
 test("a login uses its role and its secret ID, as the caller of the token's requests", async () => {

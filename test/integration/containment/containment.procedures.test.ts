@@ -22,7 +22,8 @@ const canConnect = ({ username, password }: Account): Promise<boolean> =>
     () => true,
     () => false,
   );
-const putSecret = (name: string): Promise<unknown> => root.ask(`secret/data/${name}`, { data: { key: 'value' } });
+const putSecret = (name: string): Promise<unknown> =>
+  root.ask(`secret/data/${name}`, { data: { key: crypto.randomUUID() } });
 const logInStatus = async (method: string, body: Record<string, string>): Promise<number> =>
   (await root.with({ token: '' }).send(`auth/${method}`, body)).status;
 

@@ -8,7 +8,7 @@ import { Client, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 const root = new Client({ node });
-const putSecret = (): Promise<unknown> => root.ask('secret/data/key', { data: { key: 'value' } });
+const putSecret = (): Promise<unknown> => root.ask('secret/data/key', { data: { key: crypto.randomUUID() } });
 beforeAll(async () => {
   await setUpFleet(root);
   await putSecret();

@@ -1,7 +1,7 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import { exposuresByEngine, needsReview } from '@lockstep/server/features/containment/exposures';
+import { exposuresByEngine, needsReview } from '@lockstep/server/request/uses/exposures';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

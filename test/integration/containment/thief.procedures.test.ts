@@ -126,7 +126,7 @@ test('holds after the restore of an earlier snapshot', async () => {
   const { credentials } = stolen.thief;
   for (const [at, each] of credentials.entries())
     if (at >= countAtSnapshot && /^(?:team\/)?(?:pki\/sign\/web|chain cert)$/.test(each.name))
-      credentials[at] = { ...each, listedAs: /rollback/ };
+      credentials[at] = { ...each, listedAs: /can still log in/ };
   await lockstep(`snapshot restore ${site.node.folder}/before.snapshot`);
   await site.node.until('leases resume', (node) => node.data('POST', 'sys/leases/resume', {}));
   await expectContained();

@@ -3,9 +3,9 @@ import { toUsesFactRecord } from '@lockstep/server/apply/uses/engine';
 import { storedUseCodec, useCallerCodec, type UsesFact } from '@lockstep/server/apply/uses/facts.generated';
 import { useKey } from '@lockstep/server/apply/uses/keys';
 
-const caller = { ...useCallerCodec.initial, id: 'web', namespace: 'team', policies: ['reader'] };
+const caller = { ...useCallerCodec.initial, id: 'web', namespace: 'team', policies: ['reader'], login: 'web' };
 const use = { ...storedUseCodec.initial, namespace: 'team', mount: 'kv', path: 'a/1', capability: 'read', lastMs: 1 };
-const uses = ['a/1', 'a/2', 'a/3', 'b/1'].map((path) => ({ ...use, path }));
+const uses = ['a/1', 'a/2', 'a/3', 'b/1'].map((path) => ({ ...use, path, ttlSeconds: 60 }));
 const limits = { poolSizes: [2, 1, 1, 1, 1, 1, 1], shareUnits: 100 };
 const progress = { node: 1, name: 'a', flushedMs: 2 };
 const gaps = [{ tenant: 'team', gap: { fromMs: 1, toMs: 2, reason: 'overload', node: 'a' } }];

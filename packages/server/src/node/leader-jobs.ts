@@ -63,6 +63,7 @@ function startContainmentScans(
   const timer = new ExpirySweeper({
     shouldRun,
     sweep: async () => ({ keys: 1, isMore: await scanner.run() }),
+    onStall: (error) => log.warn('containment-scan-failed', toErrorLogFields(error)),
     onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
   });
   opened.defer(() => {

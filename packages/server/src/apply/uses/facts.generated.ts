@@ -34,6 +34,8 @@ export interface UseCaller {
   readonly displayName: string;
   /** The other entities from which the token derives, oldest first. */
   readonly linkedEntities: readonly CallerLink[];
+  /** The `Link.principal` of the login's alias, or empty. It is not part of the ID. */
+  readonly login: string;
 }
 export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   id: wire.text(1),
@@ -44,6 +46,7 @@ export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   policies: wire.repeatedText(6),
   displayName: wire.text(7),
   linkedEntities: wire.repeatedEmbed(8, callerLinkCodec),
+  login: wire.text(9),
 });
 
 export interface StoredRevision {
@@ -75,6 +78,8 @@ export interface StoredUse {
   readonly lastMs: number;
   readonly address: string;
   readonly revision: StoredRevision | undefined;
+  /** How long after the last use the irrevocable credentials from this path stay valid, or 0 if there are none. */
+  readonly ttlSeconds: number;
 }
 export const storedUseCodec: wire.MessageCodec<StoredUse> = wire.message({
   namespace: wire.text(1),
@@ -89,6 +94,7 @@ export const storedUseCodec: wire.MessageCodec<StoredUse> = wire.message({
   lastMs: wire.uint(10),
   address: wire.text(11),
   revision: wire.embed(12, storedRevisionCodec),
+  ttlSeconds: wire.uint(13),
 });
 
 export interface CallerUses {

@@ -100,10 +100,14 @@ export function countUnits(bytes: number): number {
   return 1 + Math.floor(bytes / bytesPerUnit);
 }
 
-/** Combines two records of one use. The result has the later time with its address, and the newer revision. */
+/** Combines two records of one use. The result has the later time with its address, the newer revision and the later expiry. */
 export function combineUses(known: StoredUse, use: StoredUse): StoredUse {
   const revision = isNewerRevision(use.revision, known.revision) ? use.revision : known.revision;
-  return { ...(use.lastMs >= known.lastMs ? use : known), revision };
+  const [earlier, later] = use.lastMs >= known.lastMs ? [known, use] : [use, known];
+  // The time of a use from before a rewind is 0.
+  const elapsedMs = earlier.lastMs === 0 ? 0 : later.lastMs - earlier.lastMs;
+  const ttlSeconds = Math.max(later.ttlSeconds, earlier.ttlSeconds - Math.floor(elapsedMs / 1000));
+  return { ...later, revision, ttlSeconds };
 }
 
 /** Orders revisions by their place in the log, because version numbers restart after a deletion or a restore. */

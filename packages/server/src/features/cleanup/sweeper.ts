@@ -6,6 +6,8 @@ export class ExpirySweeper {
   readonly #shouldRun: () => boolean;
   readonly #sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
   readonly #onFault: (error: unknown) => void;
+  readonly #onStall: ((error: LockstepError) => void) | undefined;
+  #failures = 0;
   #timer: NodeJS.Timeout | undefined;
   #inFlight: Promise<void> | undefined;
   #isClosed = false;
@@ -16,10 +18,13 @@ export class ExpirySweeper {
     readonly shouldRun: () => boolean;
     readonly sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
     readonly onFault: (error: unknown) => void;
+    /** Called after 4, 8, 16 and so on consecutive rounds have ended with an expected error. */
+    readonly onStall?: (error: LockstepError) => void;
   }) {
     this.#shouldRun = options.shouldRun;
     this.#sweep = options.sweep;
     this.#onFault = options.onFault;
+    this.#onStall = options.onStall;
     this.#schedule(expirySweepIntervalMs);
   }
 
@@ -50,9 +55,11 @@ export class ExpirySweeper {
         this.#keysSwept += swept.keys;
         isMore = swept.isMore && swept.keys > 0;
       }
+      this.#failures = 0;
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next round retries.
       if (!(error instanceof LockstepError)) this.#onFault(error);
+      else if (++this.#failures >= 4 && Number.isInteger(Math.log2(this.#failures))) this.#onStall?.(error);
     }
     this.#schedule(isMore ? 0 : expirySweepIntervalMs);
   }

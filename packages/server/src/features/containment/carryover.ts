@@ -1,16 +1,23 @@
 // Keeps containments across a restore. The restore's log entry has their blocks, which `withCarriedBlocks` enforces at
 // once. The leader then writes them to the state, which restarts their scans.
 import { decodeCarriedContainments } from '@lockstep/auth/token/containment/blocks';
-import { readContainment } from '@lockstep/auth/token/containment/records';
-import { type Containment, carriedContainmentsCodec, containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { readContainment, readItem } from '@lockstep/auth/token/containment/records';
+import {
+  type Containment,
+  type ContainmentItem,
+  carriedContainmentsCodec,
+  containmentCodec,
+} from '@lockstep/auth/token/facts.generated';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
-import { filterYielding } from '@lockstep/contract/work-budget';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { getTenantId } from '../../request/scope.ts';
-import { recordsPerBatchMax } from './limits.ts';
-import { findContainmentScope, getStore, scanContainments, toFactRecord } from './store.ts';
+import { isItemOpen } from './items.ts';
+import { itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
+import { evidenceItemId } from './status.ts';
+import { countRoom, findContainmentScope, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
 
 export type CarryoverHost = LogWriter & Pick<Host, 'carriedContainments'>;
 
@@ -62,4 +69,43 @@ export async function writeContainmentsBack(host: LogWriter, containments: reado
 export function isMissing(host: Pick<StateReader, 'state'>, { key, blockedMs, name }: Containment): boolean {
   const stored = readContainment(getStore(host), key);
   return stored === undefined || stored.blockedMs < blockedMs || (stored.name === '' && name !== '');
+}
+
+type SavedItems = ReadonlyMap<string, readonly ContainmentItem[]>;
+
+/** Returns the items of the newest containments, by key. A scan cannot find them again, because a restore loses their uses. */
+export async function saveItems(host: StateReader): Promise<SavedItems> {
+  const containments: Containment[] = [];
+  for await (const containment of scanContainments(host)) containments.push(containment);
+  const saved = new Map<string, readonly ContainmentItem[]>();
+  let room = itemsCarriedMax;
+  for (const containment of containments.toSorted((a, b) => b.blockedMs - a.blockedMs)) {
+    if (room === 0) break;
+    const items = (await listItems(host, containment)).filter(({ id }) => id !== evidenceItemId).slice(0, room);
+    saved.set(containment.key, items);
+    room -= items.length;
+  }
+  return saved;
+}
+
+/** Records the items that the state lacks, as open. The restore may have undone what an operator did about them. */
+export async function writeItemsBack(host: LogWriter, saved: SavedItems): Promise<void> {
+  for (const [key, all] of saved) {
+    const containment = readContainment(getStore(host), key);
+    if (containment === undefined) continue;
+    const lost = await filterYielding(all, ({ id, blockedMs, isCertain }) => {
+      const stored = readItem(getStore(host), key, id);
+      return stored === undefined || stored.blockedMs < blockedMs || (isCertain && !stored.isCertain);
+    });
+    const reopened = await mapYielding(lost.slice(0, countRoom(host, 'items', containment.tenant)), (one) => {
+      const item = { ...one, dismissedMs: 0, dismissedBy: '', reason: '' };
+      // The snapshot's older secret differs from the listed one, but does not replace it.
+      return isItemOpen(host, item, 0) ? item : { ...item, revision: '' };
+    });
+    for (let at = 0; at < reopened.length; at += recordsPerBatchMax) {
+      const items = reopened.slice(at, at + recordsPerBatchMax);
+      const facts = [toFactRecord(host, { type: 'containmentItemsStored', key, items })];
+      await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    }
+  }
 }

@@ -17,20 +17,31 @@ import { getStore, scanContainments } from './store.ts';
  * @throws {LockstepError} `not-found`, or `invalid-input` if the name matches several principals.
  */
 export async function requireContainment(host: Host, call: Call, input: Secret): Promise<Containment> {
-  const found =
-    (await findByStoredName(host, call, input)) ??
-    selectLatest(
-      host,
-      call,
-      (await findPrincipals(host, call, input)).flatMap(({ principals: [first = ''] }) =>
-        readBlocks(getStore(host), first).flatMap(({ key }) => readContainment(getStore(host), key) ?? []),
-      ),
-    );
+  const found = findById(host, call, input) ?? (await findByName(host, call, input));
   if (found === undefined)
     throw new LockstepError('not-found', 'no containment of this namespace has that ID or principal');
   if ((await listUnwrittenContainments(host)).some(({ key }) => key === found.key))
     throw new LockstepError('unavailable', 'the containment is being restored; try again');
   return found;
+}
+
+async function findByName(host: Host, call: Call, input: Secret): Promise<Containment | undefined> {
+  const stored = await findByStoredName(host, call, input);
+  // The name of a credential is generated, but that of an entity or a login can pass to another principal.
+  if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
+  const matches = stored === undefined ? [] : [stored];
+  for (const { name, principals } of await findPrincipals(host, call, input)) {
+    const [first = ''] = principals;
+    if (stored?.principals.includes(first) === true) continue;
+    const own = readBlocks(getStore(host), first).flatMap(({ key }) => readContainment(getStore(host), key) ?? []);
+    if (stored !== undefined && own.length === 0)
+      throw new LockstepError(
+        'invalid-input',
+        `the name matches ${name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(host, call, stored).id}`,
+      );
+    matches.push(...own);
+  }
+  return selectLatest(host, call, matches);
 }
 
 export function findById(host: Host, call: Call, input: Secret): Containment | undefined {

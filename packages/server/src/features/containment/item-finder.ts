@@ -7,6 +7,7 @@ import { encodeNamespaceId, NamespaceId } from '@lockstep/contract/ids';
 import { createLink } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { isRetained } from '@lockstep/engine-kv/value-fingerprint';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
@@ -18,9 +19,15 @@ import { getRoutingState, isWithin, rootScope, type Scope } from '../../request/
 import { getScanState, scanScopes } from '../access/credentials.ts';
 import { findGrant } from '../access/grants.ts';
 import { type MemberFlush, readEvidence } from '../access/uses/evidence.ts';
-import { iterateCallers, iterateUsesOfCaller, type Use } from '../access/uses/read-uses.ts';
+import {
+  iterateCallers,
+  iterateDetachedUses,
+  iterateUsesBelow,
+  iterateUsesOfCaller,
+  type Use,
+} from '../access/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
-import { type Exposure, exposuresByEngine, needsReview } from './exposures.ts';
+import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../../request/uses/exposures.ts';
 import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
 
@@ -43,6 +50,9 @@ export interface FoundItems {
 
 export const tooManyItemsProblem =
   'The lists are too long, and omit items. Assume that all that the policies allowed was used.';
+
+const rollbackProblem =
+  'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate is not revoked, and can still log in. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
 
 /** Lists what a principal has read, changed and obtained. If uses may be missing, adds what its policies allow. */
 export function findItems(search: ItemSearch): Promise<FoundItems> {
@@ -72,6 +82,10 @@ class ItemFinder {
   /** The namespaces in which the principal obtained certificates. */
   readonly #issuingNamespaces = new Set<NamespaceId>();
   readonly #pacer = { yieldedAtMs: performance.now() };
+  /** The first few paths that the principal used in mounts that are gone. An unknown path is empty. */
+  readonly #detachedPaths = new Set<string>();
+  /** The time of the last restore or promotion that may have lost the principal's stored certificates, or 0. */
+  #rollbackMs = 0;
   #checks = 0;
   #hasDerived = false;
 
@@ -95,7 +109,7 @@ class ItemFinder {
       listLogins(host, scope, containment).some(({ mount }) => mount.engine === 'spiffe')
     )
       for (const mount of listItemMounts(host, scope))
-        if (mount.engine === 'spiffe') await this.#addMatching(scope, mount, () => true);
+        if (mount.engine === 'spiffe') await this.#addSvids(scope, mount);
     if (entityIds.size === 0 && containment.kind !== 'spiffe-id' && (containment.callerId === '' || this.#hasDerived))
       this.#problems.add(
         'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
@@ -103,6 +117,11 @@ class ItemFinder {
     this.#checkRecord();
     if (this.#problems.size > 0)
       await this.#addAllowed([...callers, ...tally.callers.values()], [...entityIds][0] ?? '');
+    const detached = [...this.#detachedPaths].filter((path) => path !== '').join(', ');
+    if (this.#detachedPaths.size > 0)
+      this.#problems.add(
+        `The principal used a mount or namespace that has been deleted since${detached && ` (paths include ${detached})`}. Find these requests in the audit log, and replace the secrets and CAs that are still in use.`,
+      );
     const items = [...this.#items.values()];
     await this.#checkCertificateLogins(items.some(({ kind }) => kind === 'certificate'));
     return { items, problems: [...this.#problems] };
@@ -122,19 +141,25 @@ class ItemFinder {
     }
   }
 
+  async #addSvids(scope: Scope, mount: ItemMount): Promise<void> {
+    await this.#addMatching(scope, mount, () => true);
+    // A role may have been changed or deleted since.
+    for await (const use of iterateUsesBelow(this.#search.host, scope, mount.path))
+      if (use.ttlSeconds > 0 && !use.isMerged) await this.#addUse(use, false);
+  }
+
   /** Uses are recorded by entity, so a contained credential also gets those of its holder's other credentials. */
   async #addCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
     const { host, tally } = this.#search;
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
     const callers: UseCaller[] = [];
-    const logins = new Set(
-      listLogins(host, tally.scope, tally.containment).map(({ mount, name }) => `${mount.id} ${name}`),
-    );
+    const principals = new Set(tally.containment.principals);
     for await (const scope of scanScopes(host, rootScope))
       for await (const caller of iterateCallers(host, scope.id)) {
-        if (logins.has(`${caller.loginMount} ${caller.role}`)) this.#checkEntity(caller, entityIds);
+        const isOwnLogin = principals.has(caller.login);
+        if (isOwnLogin) this.#checkEntity(caller, entityIds);
         const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
-        const isKnown = caller.id === callerId || tally.callers.has(caller.id);
+        const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
         const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
         if (!isKnown && !isDirect && (links.length === 0 || sparedUntilMs >= blockedMs)) continue;
         if (!isWithin(scope, tally.scope.id)) {
@@ -145,16 +170,24 @@ class ItemFinder {
         }
         callers.push(caller);
         const isCertain = isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || sparedUntilMs === 0));
-        for await (const use of iterateUsesOfCaller(host, caller))
-          if (!use.isMissing && use.lastMs + useResolutionMs > this.#fromMs) await this.#addUse(use, isCertain);
+        await this.#addUses(caller, isCertain);
       }
     return callers;
   }
 
+  async #addUses(caller: UseCaller, isCertain: boolean): Promise<void> {
+    const { host } = this.#search;
+    for await (const use of iterateUsesOfCaller(host, caller))
+      if (!use.isMissing && use.lastMs + useResolutionMs > this.#fromMs) await this.#addUse(use, isCertain);
+    for await (const { path, lastMs } of iterateDetachedUses(host, caller))
+      if (lastMs + useResolutionMs > this.#fromMs && this.#detachedPaths.size < gapsListedMax)
+        this.#detachedPaths.add(path);
+  }
+
   /** A login gets a new entity if its entity or alias is deleted, but its earlier uses stay with the former one. */
-  #checkEntity({ entityId, role }: UseCaller, entityIds: ReadonlySet<string>): void {
+  #checkEntity({ entityId }: UseCaller, entityIds: ReadonlySet<string>): void {
     if (!entityIds.has(entityId))
-      this.#problems.add(`The login ${role} has also had another entity, whose uses may be missing.`);
+      this.#problems.add('One of its logins has also had another entity, whose uses may be missing.');
   }
 
   async #addUse(use: Use, isCertain: boolean): Promise<void> {
@@ -170,9 +203,11 @@ class ItemFinder {
     for (const exposure of isMerged ? [] : listExposures(mount)) {
       const name = exposure.capability === capability ? exposure.pattern.exec(path)?.[1] : undefined;
       if (mount !== undefined && name !== undefined)
-        return this.#addExposure({ scope, mount, exposure, name, path }, { isCertain, lastUsedMs });
+        return this.#addExposure({ scope, mount, exposure, name, path }, { isCertain, lastUsedMs }, use);
     }
-    if (!needsReview(mount?.engine ?? '', path, capability)) return;
+    // A folder's expansion omits the secrets and roles that have been deleted.
+    const mayOmit = isMerged && listExposures(mount).some((one) => one.capability === capability);
+    if (!mayOmit && !needsReview(mount?.engine ?? '', path, capability)) return;
     const change = {
       kind: 'change',
       path: isMerged ? `${path}*` : path,
@@ -203,6 +238,11 @@ class ItemFinder {
       this.#problems.add(`Uses may be missing ${period} (${node === '' ? reason : `${reason}, ${node}`}).`);
     }
     if (gaps.length > gapsListedMax) this.#problems.add(`The record has ${gaps.length - gapsListedMax} earlier gaps.`);
+    this.#rollbackMs = Math.max(
+      0,
+      ...gaps.filter(({ reason }) => ['rollback', 'several'].includes(reason)).map(({ toMs }) => toMs),
+    );
+    if (gaps.some(({ reason }) => reason === 'rollback')) this.#problems.add(rollbackProblem);
     const count = [...unlinked].reduce((sum, [scope, some]) => (isWithin(scope, tally.scope.id) ? sum + some : sum), 0);
     if (count > 0 && this.#problems.size > 0 && this.#fromMs < evidence.startMs)
       this.#problems.add(
@@ -255,17 +295,28 @@ class ItemFinder {
       }
   }
 
-  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>): void {
+  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>, recorded?: Use): void {
     const { host, tally, untilMs } = this.#search;
     const { mount, exposure, name, path } = candidate;
-    const { kind, findTtlSeconds = () => Number.POSITIVE_INFINITY } = exposure;
-    const ttlSeconds = findTtlSeconds(getScanState(host, mount.id), name);
-    if (ttlSeconds === undefined) return;
-    const issuedMs = use.lastUsedMs === 0 ? untilMs : Math.min(untilMs, use.lastUsedMs + useResolutionMs);
-    const validUntilMs = Number.isFinite(ttlSeconds) ? issuedMs + 1000 * (ttlSeconds || mount.maxLeaseTtlSeconds) : 0;
-    this.#add(
-      createItem(host, candidate, { ...use, kind, name, path, validUntilMs, blockedMs: tally.containment.blockedMs }),
-    );
+    const { kind, findTtlSeconds = () => unknownTtl } = exposure;
+    const state = getScanState(host, mount.id);
+    const current = findTtlSeconds(state, name, this.#rollbackMs > 0);
+    const ttlSeconds = Math.max(recorded?.ttlSeconds ?? 0, current === 0 ? mount.maxLeaseTtlSeconds : (current ?? 0));
+    if (ttlSeconds === 0) return;
+    const possibleMs = findTtlSeconds(state, name) === undefined ? this.#rollbackMs : untilMs;
+    const issuedMs = Math.min(untilMs, use.lastUsedMs === 0 ? possibleMs : use.lastUsedMs + useResolutionMs);
+    // A recorded lifetime counts down, even if it is unknown.
+    const validUntilMs = ttlSeconds < unknownTtl / 2 ? issuedMs + 1000 * ttlSeconds : 0;
+    const item = createItem(host, candidate, {
+      ...use,
+      kind,
+      name,
+      path,
+      validUntilMs,
+      blockedMs: tally.containment.blockedMs,
+    });
+    const isComparable = recorded?.revision === undefined || isRetained(state, name, recorded.revision);
+    this.#add(isComparable ? item : { ...item, revision: '' });
   }
 
   #add(item: ContainmentItem): void {
@@ -275,7 +326,9 @@ class ItemFinder {
       ...known,
       isCertain: known.isCertain || item.isCertain,
       lastUsedMs: Math.max(known.lastUsedMs, item.lastUsedMs),
-      validUntilMs: Math.max(known.validUntilMs, item.validUntilMs),
+      // An unknown revision or expiry overrides a known one.
+      revision: item.revision && known.revision,
+      validUntilMs: known.validUntilMs && item.validUntilMs && Math.max(known.validUntilMs, item.validUntilMs),
     });
   }
 

@@ -11,7 +11,7 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../access/credentials.ts';
-import { findRevision, isReplaced } from './exposures.ts';
+import { findRevision, isReplaced } from './revisions.ts';
 
 /** A mount of the mount table, or the identity store. */
 export interface ItemMount {

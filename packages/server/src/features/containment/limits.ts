@@ -8,13 +8,15 @@ export const containmentLimits = {
 } as const;
 /** Maximum items that one scan lists for a containment. Each status request reads all of them. */
 export const itemsPerContainmentMax = 10_000;
+/** Maximum items that the leader keeps in memory during a restore. */
+export const itemsCarriedMax = 50_000;
 /** Maximum checks of a path against an ACL for one containment, which take a few seconds. */
 export const aclChecksPerContainmentMax = 2_000_000;
 /** Maximum callers that a scan remembers from the tokens of one containment. */
 export const callersPerScanMax = 1_000;
 /** Credentials of each kind that a status names. */
 export const credentialsListedMax = 20;
-/** Gaps in the record of uses that a status names. */
+/** Gaps in the record of uses, or paths of deleted mounts, that a status names. */
 export const gapsListedMax = 10;
 /** Revocations or items per transaction. Applying one takes a few milliseconds. */
 export const recordsPerBatchMax = 128;

@@ -30,7 +30,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   'jwt-svid': ['valid_elsewhere', taintAction],
   certificate: [
     'valid_elsewhere',
-    'Wait until the unstored certificates expire, or replace the CA and dismiss this item.',
+    'Wait until the unstored or lost certificates expire, or replace the CA and dismiss this item.',
   ],
   'ssh-certificate': [
     'valid_elsewhere',
@@ -40,7 +40,10 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'valid_elsewhere',
     'Wait until the tokens expire, or replace the signing key and dismiss this item.',
   ],
-  secret: ['replace', 'Change the secret in the system that accepts it, and write the new value.'],
+  secret: [
+    'replace',
+    'Change the secret in the system that accepts it, and write the new value. If some of its values are not secret and stay the same, then dismiss this item.',
+  ],
   'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain -rotate` does.'],
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
   login: [
@@ -144,7 +147,10 @@ export function formatItem(host: StateReader, call: Call, item: ContainmentItem)
     is_certain: item.isCertain,
     last_used: formatTime(item.lastUsedMs),
     valid_until: formatTime(item.validUntilMs),
-    action: itemKinds[kind][1],
+    action:
+      itemKinds[kind][0] === 'replace' && kind !== 'login' && item.revision === ''
+        ? `Replace ${item.name} where it is valid, and dismiss this item. Lockstep cannot detect its replacement.`
+        : itemKinds[kind][1],
   };
 }
 

@@ -2,6 +2,7 @@ import { listLinkedEntities } from '@lockstep/auth/token/links';
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { getTokenRole } from '@lockstep/auth/token/token-metadata';
+import { parsePrincipal } from '@lockstep/contract/provenance';
 import type { UseCaller } from '../../apply/uses/facts.generated.ts';
 import { hashName } from '../../apply/uses/keys.ts';
 
@@ -15,5 +16,7 @@ export function identifyCaller(token: IssuedToken): UseCaller {
   const links = linkedEntities.map((link) => [link.entityId, link.namespace, link.isHandedOver]);
   const name = entityId === '' ? displayName : '';
   const id = hashName(JSON.stringify([namespace, entityId, name, loginMount, role, policies, links]));
-  return { id, namespace, entityId, loginMount, role, policies, displayName, linkedEntities };
+  const own = loginMount === '' || entityId === '' ? [] : token.links;
+  const login = own.findLast(({ principal }) => parsePrincipal(principal, 'login') !== undefined)?.principal ?? '';
+  return { id, namespace, entityId, loginMount, role, policies, displayName, linkedEntities, login };
 }

@@ -1,10 +1,13 @@
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import type { Capability, SecretRevision } from '@lockstep/contract/engine';
-import { findMountRecordByPath } from '@lockstep/engine-system/mount-table';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
+import { findMountByPath, findMountRecordByPath } from '@lockstep/engine-system/mount-table';
 import type { StoredUse } from '../../apply/uses/facts.generated.ts';
 import { mergeUse } from '../../apply/uses/records.ts';
 import type { StateReader } from '../host-interfaces.ts';
 import { getRoutingState, type Scope } from '../scope.ts';
+import { findIssuedTtlSeconds } from './exposures.ts';
 
 /** An access that a token's policies have allowed, or the login that issued the token. */
 export interface ObservedUse {
@@ -54,11 +57,23 @@ export function toStoredUse(host: Pick<StateReader, 'state' | 'time'>, observed:
     lastMs: Math.floor(observed.nowMs) + host.time.offsetMs,
     address: copyText(observed.address),
     revision: observed.revision,
+    ttlSeconds:
+      observed.isMissing === true || observed.revision !== undefined ? 0 : findTtlSeconds(host, observed, path),
   };
   // The name of an existing KV secret is stored in any case.
   if (use.revision !== undefined || capability === 'login') return use;
   const kept = unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
   return kept === path ? use : mergeUse(use, kept.slice(start));
+}
+
+/** Reads the role now, because it may be changed or deleted while its credentials are valid. */
+function findTtlSeconds(host: Pick<StateReader, 'state'>, { scope, capability }: ObservedUse, path: string): number {
+  const identity = { id: scope.mounts.identity, path: 'identity/', maxLeaseTtlSeconds: systemLeaseTtlSeconds };
+  const { kind = 'identity', view = identity } = findMountByPath(getRoutingState(host, scope.mounts), path) ?? {};
+  if (!path.startsWith(view.path) || path.startsWith('auth/')) return 0;
+  const state = ignoreConflicts(host.state(view.id), 'a use is recorded after its request is decided');
+  const mount = { engine: kind, state, maxLeaseTtlSeconds: view.maxLeaseTtlSeconds };
+  return findIssuedTtlSeconds(mount, path.slice(view.path.length), capability);
 }
 
 /** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */

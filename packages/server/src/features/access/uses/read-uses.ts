@@ -52,6 +52,8 @@ export interface Use {
   readonly address: string;
   /** The newest version of a KV secret that the caller has received. Unlike `lastMs`, it is exact. */
   readonly revision: SecretRevision | undefined;
+  /** How long after the last use the irrevocable credentials from this path stay valid, or 0 if there are none. */
+  readonly ttlSeconds: number;
 }
 
 /** Yields the uses of a canonical API path, and the merged uses of the folders above it. */
@@ -83,6 +85,23 @@ export async function* iterateUsesBelow(host: Host, scope: Scope, prefix: string
 export function iterateUsesOfCaller(host: Host, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<Use> {
   const prefix = callerIndexPrefix(id);
   return iterateUses(host, prefix, prefix.length);
+}
+
+/** Yields a caller's uses of deleted mounts and namespaces. The sweeper merges them into one without a path. */
+export async function* iterateDetachedUses(host: Host, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<StoredUse> {
+  const prefix = callerIndexPrefix(id);
+  for await (const key of scanKeys(getUsesState(host), prefix)) {
+    const stored = readDetachedUse(host, key.slice(prefix.length));
+    if (stored !== undefined) yield stored;
+  }
+}
+
+/** Returns the use at a key if its mount or namespace is gone, and if it may have returned a secret or a credential. */
+export function readDetachedUse(host: Host, key: string): StoredUse | undefined {
+  const stored = readUse(host, key) === undefined ? readStoredUse(getUsesState(host), key) : undefined;
+  return stored?.isMissing === false && ['read', 'create', 'update', 'patch'].includes(stored.capability)
+    ? stored
+    : undefined;
 }
 
 /** Yields the callers whose tokens belong to a namespace. Their uses may also be in its descendants. */
@@ -132,6 +151,7 @@ export function readUse(host: Host, key: string): Use | undefined {
     lastMs: correctEnd(stored.lastMs, { byMs: state.rewoundMs(key), toMs: getRewoundToMs(host) }),
     address,
     revision,
+    ttlSeconds: stored.ttlSeconds,
   };
 }
 

@@ -52,6 +52,7 @@ function classify(host: LogWriter, item: QueuedUse, limits: UseLimits): 'due' | 
   if (placed === undefined) return 'refused';
   const { key, use, stored } = placed;
   if (stored === undefined || state.rewoundMs(key) > 0 || isNewerRevision(use.revision, stored.revision)) return 'due';
+  if (use.ttlSeconds > stored.ttlSeconds) return 'due';
   return use.lastMs - stored.lastMs < useResolutionMs - useRepeatWindowMs ? 'known' : 'due';
 }
 

@@ -3,7 +3,7 @@ import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
 import { createGap } from '../../../apply/uses/coverage.ts';
 import { toUsesFactRecord } from '../../../apply/uses/engine.ts';
-import type { CallerUses, UseLimits, UsesFact } from '../../../apply/uses/facts.generated.ts';
+import { type CallerUses, storedUseCodec, type UseLimits, type UsesFact } from '../../../apply/uses/facts.generated.ts';
 import { allTenants, parseCallerId, tenantGapsPrefix, usePrefix } from '../../../apply/uses/keys.ts';
 import {
   crowdedUseRetentionMs,
@@ -20,9 +20,12 @@ import { getShareFraction, readStoredCaller, readStoredUse } from '../../../appl
 import type { LogWriter } from '../../../request/host-interfaces.ts';
 import { findScope, findTenantId, getTenantId } from '../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
-import { getUsesState, readUse } from './read-uses.ts';
+import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
 import { appRoles } from '@lockstep/auth/approle/find-role';
 import { accessorIndexKey } from '@lockstep/auth/approle/keys';
+
+/** The mount ID of the one use that stands for all of a caller's uses of deleted mounts. No mount has it. */
+const deletedMountId = '(deleted)';
 
 /** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
 export class UseSweeper {
@@ -70,10 +73,13 @@ export class UseSweeper {
     const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
     const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
-    // The logins replace at least as many records, so a full share must not refuse them.
+    // These uses replace at least as many records, so a full share must not refuse them.
     const limits = { ...this.#limits, shareUnits: Number.MAX_SAFE_INTEGER };
-    if (logins.length > 0)
-      facts.push({ type: 'usesRecorded', callers: logins.flatMap((key) => omitAccessor(host, key)), limits });
+    const callers = [
+      ...logins.flatMap((key) => omitAccessor(host, key)),
+      ...[...obsolete].flatMap((key) => mergeDetachedUse(host, key, stableMs)),
+    ];
+    if (callers.length > 0) facts.push({ type: 'usesRecorded', callers, limits });
     if (gaps.length > 0)
       facts.push({ type: 'coverageReported', ...describeHistory(host), progress: undefined, members: [], gaps });
     const expects = keys.map(
@@ -91,7 +97,11 @@ export class UseSweeper {
       return tenant !== allTenants && findScope(host, NamespaceId(tenant)) === undefined;
     }
     const use = readUse(host, key);
-    if (use === undefined) return true;
+    if (use === undefined)
+      return (
+        readStoredUse(getUsesState(host), key)?.mount !== deletedMountId ||
+        mergeDetachedUse(host, key, stableMs).length === 0
+      );
     const ageMs = stableMs - use.lastMs - useResolutionMs;
     if (ageMs > useRetentionMs) return true;
     const tenant = findTenantId(host, NamespaceId(use.caller.namespace));
@@ -121,4 +131,16 @@ function omitAccessor(host: LogWriter, key: string): readonly CallerUses[] {
   ];
   if (stored === undefined || use === undefined || owner === undefined) return [];
   return [{ caller: use.caller, tenant: owner.tenant, uses: [{ ...stored, lastMs: use.lastMs, detail: '' }] }];
+}
+
+/** Returns the use that replaces one of a deleted mount, so that a containment knows that its lists are incomplete. */
+function mergeDetachedUse(host: LogWriter, key: string, stableMs: number): readonly CallerUses[] {
+  const stored = key.startsWith(usePrefix) ? readDetachedUse(host, key) : undefined;
+  if (stored === undefined || stableMs - stored.lastMs - useResolutionMs > useRetentionMs) return [];
+  const { caller, tenant = '' } = readStoredCaller(getUsesState(host), parseCallerId(key)) ?? {};
+  if (caller === undefined || findScope(host, NamespaceId(caller.namespace)) === undefined) return [];
+  const place = { namespace: caller.namespace, mount: deletedMountId, isMerged: true };
+  return [
+    { caller, tenant, uses: [{ ...storedUseCodec.initial, ...place, capability: 'read', lastMs: stored.lastMs }] },
+  ];
 }

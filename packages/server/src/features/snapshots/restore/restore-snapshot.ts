@@ -26,7 +26,13 @@ import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from 
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
-import { type CarryoverHost, saveContainments, writeContainmentsBack } from '../../containment/carryover.ts';
+import {
+  type CarryoverHost,
+  saveContainments,
+  saveItems,
+  writeContainmentsBack,
+  writeItemsBack,
+} from '../../containment/carryover.ts';
 
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
@@ -315,6 +321,7 @@ export class SnapshotRestorer {
   }): Promise<LogIndex> {
     const { host, consensus } = this.#deps;
     const { id, saved, seal, needsShares } = options;
+    const items = await saveItems(host);
     const time = await this.#chooseTime(saved, options.request);
     // A containment that entered the log after these are saved, and before the restore, would be acknowledged and lost.
     using held = new DisposableStack();
@@ -331,10 +338,12 @@ export class SnapshotRestorer {
     held.dispose();
     const index = await proposed;
     if (needsShares || carried === undefined) return index;
-    // If this fails, the leader's scanner writes the containments back without their names.
-    await writeContainmentsBack(host, containments).catch((error: unknown) => {
-      if (!(error instanceof LockstepError)) throw error;
-    });
+    // If this fails, the leader's scanner writes the containments back without their names and items.
+    await writeContainmentsBack(host, containments)
+      .then(() => writeItemsBack(host, items))
+      .catch((error: unknown) => {
+        if (!(error instanceof LockstepError)) throw error;
+      });
     return index;
   }
 

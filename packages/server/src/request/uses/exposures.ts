@@ -1,15 +1,11 @@
 // Says what a request leaves behind after its token is revoked. A write that no rule matches is listed for review.
-import { hash } from 'node:crypto';
 import { appRoles } from '@lockstep/auth/approle/find-role';
 import { oidcRolePrefix } from '@lockstep/auth/identity/keys';
 import { findRole as findOidcRole } from '@lockstep/auth/identity/oidc/role-routes';
 import { rolePrefix as appRolePrefix } from '@lockstep/auth/roles/role-name';
-import { users } from '@lockstep/auth/userpass/users';
 import type { RemainingItem } from '@lockstep/contract/containment-reports';
 import type { ReadableState } from '@lockstep/contract/state';
 import { staticRoleStoragePrefix } from '@lockstep/engine-database/keys';
-import { findStaticRole } from '@lockstep/engine-database/roles/find-role';
-import { findSecretSummary } from '@lockstep/engine-kv/inventory';
 import { metadataPrefix } from '@lockstep/engine-kv/keys';
 import { celRolePrefix, rolePrefix as pkiRolePrefix } from '@lockstep/engine-pki/keys';
 import { requireRole as requirePkiRole } from '@lockstep/engine-pki/roles/role-profile';
@@ -18,7 +14,6 @@ import { findRole as findSpiffeRole } from '@lockstep/engine-spiffe/roles';
 import { rolePrefix as sshRolePrefix } from '@lockstep/engine-ssh/keys';
 import { readRole as readSshRole } from '@lockstep/engine-ssh/records';
 import { keySettingsPrefix } from '@lockstep/engine-transit/keys';
-import { readKeySettings, readKeyVersion } from '@lockstep/engine-transit/records';
 
 /** The requests of one engine that return a secret, or a credential that Lockstep cannot revoke. */
 export interface Exposure {
@@ -31,10 +26,11 @@ export interface Exposure {
   /** Paths that `pattern` matches, with `%` for the name. They are checked against policies if uses are missing. */
   readonly paths: readonly string[];
   /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if none is exposed. */
-  readonly findTtlSeconds?: (state: ReadableState, name: string) => number | undefined;
+  readonly findTtlSeconds?: (state: ReadableState, name: string, includesStored?: boolean) => number | undefined;
 }
 
-const unknownTtl = Number.POSITIVE_INFINITY;
+/** Stands for a lifetime without a known bound. It is finite, so that a use can store it. */
+export const unknownTtl: number = 2 ** 40;
 const pkiVerbs = ['issue', 'sign', 'issue-many', 'sign-many', 'sign-verbatim'];
 const exportTypes = ['encryption-key', 'signing-key', 'hmac-key'];
 
@@ -58,6 +54,20 @@ export const exposuresByEngine: { readonly [kind: string]: readonly Exposure[] }
   'auth/approle': [{ kind: 'secret', capability: 'read', pattern: /^role\/([^/]+)\/role-id$/, prefix: appRolePrefix, paths: ['role/%/role-id'], findTtlSeconds: (state, name) => (appRoles.find(state, name)?.needsSecretId === false ? unknownTtl : undefined) }],
   identity: [{ kind: 'identity-token', capability: 'read', pattern: /^oidc\/token\/(.+)$/, prefix: oidcRolePrefix, paths: ['oidc/token/%'], findTtlSeconds: (state, name) => findOidcRole({ state }, name)?.ttlSeconds ?? unknownTtl }],
 };
+
+/** Returns the longest lifetime of the irrevocable credential that a request has just obtained, or 0 if there is none. */
+export function findIssuedTtlSeconds(
+  mount: { readonly engine: string; readonly state: ReadableState; readonly maxLeaseTtlSeconds: number },
+  path: string,
+  capability: string,
+): number {
+  for (const { pattern, capability: needed, findTtlSeconds } of exposuresByEngine[mount.engine] ?? []) {
+    const name = findTtlSeconds !== undefined && needed === capability ? pattern.exec(path)?.[1] : undefined;
+    const ttlSeconds = name === undefined ? undefined : findTtlSeconds?.(mount.state, name);
+    if (ttlSeconds !== undefined) return ttlSeconds || mount.maxLeaseTtlSeconds;
+  }
+  return 0;
+}
 
 /** The reads outside the mount table that need a review. A path that is not built in was forwarded to a source Vault. */
 const reviewedReads = /^(?:sys\/storage\/raft\/snapshot$|(?!(?:sys|auth|cubbyhole)(?:\/|$)))/;
@@ -85,55 +95,14 @@ export function needsReview(engine: string, path: string, capability: string): b
   return !harmlessWrites.some((pattern) => pattern.test(`${engine}:${path}`));
 }
 
-/** Returns a value that changes when a secret is replaced. It is empty if Lockstep cannot tell. */
-export function findRevision(engine: string, state: ReadableState, name: string): string {
-  switch (engine) {
-    case 'kv':
-    case 'kv-v1': {
-      // A deletion does not replace a secret, because its value may still be valid elsewhere.
-      const { version = 0, writtenMs } = findSecretSummary(state, name, 0) ?? {};
-      return version === 0 ? '' : `${version} ${writtenMs}`;
-    }
-    case 'database': {
-      // A read can return the pending password.
-      const role = findStaticRole(state, name);
-      return String((role?.next ?? role?.current)?.rotation ?? '');
-    }
-    case 'transit': {
-      const version = readKeyVersion(state, name, readKeySettings(state, name)?.latestVersion ?? 0);
-      return version === undefined ? '' : hash('sha256', Buffer.concat([version.secret, version.hmacKey]), 'base64');
-    }
-    case 'userpass':
-      return hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64');
-    case 'approle': {
-      const role = appRoles.find(state, name);
-      return hash('sha256', role?.needsSecretId === false ? role.roleId : '', 'base64');
-    }
-    default:
-      return '';
-  }
-}
-
-/** Reports whether a secret has been replaced since it had `revision`. */
-export function isReplaced(
-  engine: string,
-  state: ReadableState,
-  { name, revision }: { readonly name: string; readonly revision: string },
-): boolean {
-  if (engine !== 'database') return !['', revision].includes(findRevision(engine, state, name));
-  const role = findStaticRole(state, name);
-  // Rotations alternate between a role's two accounts.
-  return (role?.current?.rotation ?? 0) >= Number(revision) + (role?.secondUsername === '' ? 1 : 2);
-}
-
 function findJwtSvidTtlSeconds(state: ReadableState, name: string): number {
   const { jwtTtlSeconds = 0, ttlSeconds = 0 } = findSpiffeRole(state, name) ?? {};
   return jwtTtlSeconds || ttlSeconds;
 }
 
-function findCertificateTtlSeconds(state: ReadableState, name: string): number | undefined {
+function findCertificateTtlSeconds(state: ReadableState, name: string, includesStored = false): number | undefined {
   if (state.get(pkiRolePrefix + name) === undefined) return unknownTtl;
   const { role } = requirePkiRole(state, name).profile;
-  if (!role.no_store) return undefined;
+  if (!role.no_store && !includesStored) return undefined;
   return role.not_after === '' && ['ttl-limited', 'forbid'].includes(role.not_after_bound) ? role.max_ttl : unknownTtl;
 }
