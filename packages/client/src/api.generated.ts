@@ -2595,7 +2595,7 @@ export interface AccessReportPrincipalResponse {
 export interface AccessReportUnusedRequest {
   /** Fills only one list: secret, role, engine-role, secret-id, policy, entity or missing-policy. */
   readonly kind?: string | undefined;
-  /** The length of the period. Defaults to the whole record. */
+  /** The length of the period. Defaults to 90 days, or to the whole record if that is shorter. */
   readonly since?: string | undefined;
   /** The number of items to skip in each list. */
   readonly offset?: number | undefined;

@@ -12,7 +12,7 @@ export type PageRequest = {
 
 /** The fields that every report accepts. */
 export type ReportRequest = PageRequest & {
-  /** The length of the period, such as `90d`. Defaults to the whole record. */
+  /** The length of the period, such as `90d`. `0` selects the whole record, which is the default. `unused` defaults to at most 90 days. */
   readonly since?: string;
 };
 
@@ -78,6 +78,8 @@ export type ReportedUse = {
   readonly display_path: string;
   /** A policy's capability, or `login`. */
   readonly capability: string;
+  /** For `subscribe`, the type of the delivered event. */
+  readonly event_type?: string;
   readonly last_used: string;
   readonly address: string;
   /** True if `path` ends in `*` and stands for many paths. Each of them was only possibly used. */
@@ -174,6 +176,8 @@ export type PrincipalReport = Report & {
   readonly principal: ObjectReference;
   /** What the name was, such as `entity`, `login name` or `database user`. */
   readonly matched_by: string;
+  /** If the name was a workload's credential, the host from which it derives. */
+  readonly credential_host: ObjectReference | null;
   readonly is_disabled: boolean;
   readonly logins: readonly { readonly auth_mount: string; readonly name: string }[];
   /** `through` is the chain of groups that leads to an inherited group. */
@@ -211,7 +215,7 @@ export type UnusedObject = {
    * - `unused`: the record covers the whole period.
    * - `not-recorded`: the period has a gap.
    * - `possibly-used`: a merged path covers the object, some of its uses are not recorded, or only `plan` may have read it.
-   * - `new`: the object was created during the period.
+   * - `new`: the object was created during the period. Unless `since` gives a length, it is also at most 31 days old.
    */
   readonly status: 'unused' | 'not-recorded' | 'possibly-used' | 'new';
   /** The last recorded use before the period. */

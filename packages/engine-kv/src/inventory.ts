@@ -1,6 +1,7 @@
 // Describes the secrets of a KV mount of either version to the server's reports, without their data.
 import { listPage } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
+import type { Author } from './facts.generated.ts';
 import { metadataPrefix } from './keys.ts';
 import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
@@ -13,6 +14,8 @@ export interface SecretSummary {
   readonly version: number;
   /** When the current version was written, or 0. With `version`, it identifies a revision, even of a recreated secret. */
   readonly writtenMs: number;
+  /** Who wrote the current version, if that was recorded. */
+  readonly author: Author | undefined;
   /** False if the current version is missing, deleted or destroyed. */
   readonly isReadable: boolean;
 }
@@ -26,6 +29,7 @@ export function findSecretSummary(state: ReadableState, name: string, nowMs: num
     createdMs: metadata.createdMs,
     version: metadata.currentVersion,
     writtenMs: current?.createdMs ?? 0,
+    author: current?.author,
     isReadable: current !== undefined && !isDeletedOrDestroyed(current, nowMs),
   };
 }

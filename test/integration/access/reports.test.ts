@@ -377,7 +377,7 @@ describe('visibility', () => {
   });
 });
 
-// This test moves the clock, so it comes last.
+// These tests move the clock, so they come last.
 test('unused separates what was not used from what was not recorded', async () => {
   await shop.writePolicy('guard', rule('kv/data/root', 'deny'));
   await shop.write('auth/approle/role/idle', { token_policies: ['guard', 'ordres'] });
@@ -419,4 +419,21 @@ test('unused separates what was not used from what was not recorded', async () =
   const longer = await shop.read<UnusedReport>('sys/access/unused?since=90d&kind=role');
   expect(list(longer)).toEqual(['role idle not-recorded']);
   expect(longer.evidence).toMatchObject({ is_complete: false, gaps: [{ reason: 'before-record' }] });
+});
+
+test('unused defaults to 90 days, or to a shorter record in which only recent objects are new', async () => {
+  const api = await root.createChild('default-period', 'never', 'once');
+  await api.writePolicy('once', rule('kv/data/once', 'read'));
+  await (await api.addWorkload('job', 'once')).api.read('kv/data/once');
+  const list = async (query = ''): Promise<readonly string[]> => {
+    const { unused } = await api.read<UnusedReport>(`sys/access/unused?kind=secret${query}`);
+    return unused.secret.items.map(({ name, status }) => `${name} ${status}`);
+  };
+  expect(await list()).toEqual(['kv/never new']);
+  node.advance(32 * 86_400_000);
+  expect(await list()).toEqual(['kv/never unused']);
+  expect(await list('&since=33d')).toEqual(['kv/never new']);
+  node.advance(60 * 86_400_000);
+  expect(await list()).toEqual(['kv/never unused', 'kv/once unused']);
+  expect(await list('&since=0')).toEqual(['kv/never unused']);
 });

@@ -65,3 +65,35 @@ test('an entity with a generated name is named by a login that selects it, and n
   await root.ask('auth/approle/role/jobs/role-id', { role_id: 'another' });
   expect((await preview(id)).principal.name).toMatch(/^entity:entity_/);
 });
+
+test('the author of the current version is not outdated, unless she patched a version that she has not read', async () => {
+  const path = 'secret/data/shared';
+  const listOutdated = async () => {
+    const { current_version: current } = await root.ask<PathReport>('sys/access/lookup', { name: path });
+    return current?.not_read_by.items.map(({ caller }) => caller.name).sort();
+  };
+  const body = { data: { key: 'value' } };
+  const patch = () => node.call('PATCH', path, { body, headers: { 'content-type': 'application/merge-patch+json' } });
+  const eve = await root.hire('eve');
+  await root.ask(path, body);
+  for (const reader of [root, eve]) await reader.ask(path);
+  await patch();
+  expect(await listOutdated()).toEqual(['eve']);
+  await eve.ask(path, body);
+  expect(await listOutdated()).toEqual(['root']);
+  await patch();
+  expect(await listOutdated()).toEqual(['eve', 'root']);
+});
+
+test('deleting an offboarded user denies nobody', async () => {
+  const changes = [{ operation: 'delete', path: 'auth/userpass/users/kim' }];
+  const countDenied = () => root.ask<number>('sys/access/impact', { changes }, 'data.caller_count');
+  await root.hire('kim');
+  expect(await countDenied()).toBe(1);
+  await root.contain('kim', { since: 0 });
+  expect(await countDenied()).toBe(0);
+});
+
+test('the error for an unknown serial number leads to the audit log', async () => {
+  for (const find of [lookUp, preview]) await expect(find('4a:01')).rejects.toThrow('trace-a-credential.md');
+});

@@ -55,6 +55,10 @@ export interface ResolvedPrincipal {
   readonly principals: readonly string[];
 }
 
+/** The next step after a name was not found. */
+export const unstoredCredentialHint =
+  "for an SVID's serial number or a former database user, search the audit log: see docs/access/trace-a-credential.md";
+
 const spellings = [
   'entity',
   'login',
@@ -95,7 +99,7 @@ export async function resolvePrincipal(host: Search['host'], call: Call, input: 
     'not-found',
     input.revealText().startsWith('spiffe://')
       ? 'this SPIFFE ID has not logged in to this namespace; if it is correct, write spiffe-id: before it'
-      : 'no entity, login, token, accessor, lease, database user or certificate of this namespace has that name',
+      : `no entity, login, token, accessor, lease, database user or certificate of this namespace has that name; ${unstoredCredentialHint}`,
   );
 }
 

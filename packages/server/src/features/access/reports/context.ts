@@ -24,6 +24,8 @@ export interface ReportContext {
   readonly range: PageRange;
   /** The start of the period. */
   readonly startMs: number;
+  /** An object that was created after this time is too new to be called unused. */
+  readonly newAfterMs: number;
   readonly evidence: Evidence;
   readonly notes: Set<string>;
   /** Lets the event loop run if the time slice has elapsed, and throws once no client waits. Every loop must await it. */

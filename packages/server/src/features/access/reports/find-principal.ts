@@ -37,6 +37,7 @@ export type FoundPrincipal = Target & {
   readonly scope: Scope;
   readonly reference: ObjectReference;
   readonly matchedBy: string;
+  readonly credentialHost?: ObjectReference | null;
 };
 
 /**
@@ -139,17 +140,23 @@ async function findByCredential(
   const { host, call, visibility } = context;
   if (!visibility.showsAll(scope)) return [];
   const match = createMatchers(context, scope);
-  return (await findPrincipals(host, { ...call, namespace: scope }, Secret.fromText(name))).flatMap((found) => {
-    const { entity, token, principals } = found;
-    const origin = referToEntity(context, scope, findHolder(host, scope, found.links).host?.id ?? '');
-    if (origin !== null) context.notes.add(`The credential derives from the host ${origin.login_name ?? origin.name}.`);
-    const matchedBy = found.foundBy.replace('-id', ' ID').replace('-', ' ');
-    if (entity !== undefined && kind === 'entity') return match.entity(entity.id, matchedBy) ?? [];
-    if (token !== undefined) return match.token(token, matchedBy) ?? [];
-    const shownKind = found.kind === 'token' || found.kind === 'secret-id' ? found.kind : 'entity';
-    const reference = visibility.reveal(scope, { kind: shownKind, name: found.name, path: found.name });
-    return reference === null ? [] : { kind: 'credential' as const, token, principals, scope, reference, matchedBy };
-  });
+  return (await findPrincipals(host, { ...call, namespace: scope }, Secret.fromText(name))).flatMap<FoundPrincipal>(
+    (found) => {
+      const { entity, token, principals } = found;
+      const origin = referToEntity(context, scope, findHolder(host, scope, found.links).host?.id ?? '');
+      if (origin !== null)
+        context.notes.add(`The credential derives from the host ${origin.login_name ?? origin.name}.`);
+      const matchedBy = found.foundBy.replace('-id', ' ID').replace('-', ' ');
+      if (entity !== undefined && kind === 'entity') {
+        const holder = match.entity(entity.id, matchedBy);
+        return holder === undefined ? [] : { ...holder, credentialHost: origin };
+      }
+      if (token !== undefined) return match.token(token, matchedBy) ?? [];
+      const shownKind = found.kind === 'token' || found.kind === 'secret-id' ? found.kind : 'entity';
+      const reference = visibility.reveal(scope, { kind: shownKind, name: found.name, path: found.name });
+      return reference === null ? [] : { kind: 'credential' as const, token, principals, scope, reference, matchedBy };
+    },
+  );
 }
 
 /** Each function returns undefined if its object is missing or hidden. */

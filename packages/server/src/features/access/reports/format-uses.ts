@@ -52,6 +52,7 @@ export function formatUse(context: ReportContext, use: Use): ReportedUse {
     path,
     display_path: resolveKvPath(context.host, use.scope, path).shortPath,
     capability: use.capability,
+    ...(use.eventType === '' ? {} : { event_type: use.eventType }),
     last_used: formatTime(use.lastMs),
     address: use.address,
     is_merged: path !== use.path,

@@ -24,6 +24,7 @@ import {
 import {
   cacheAccess,
   type Caller,
+  isContained,
   iterateCallers,
   iterateCallerUses,
   iteratePathUses,
@@ -62,6 +63,7 @@ export async function reportImpact(
   const mayHaveTokens = createTokenTest(context);
   const add = (use: Use, verdict: Verdict | undefined, hasTokens: boolean): void => {
     if (verdict === undefined || !isUseVisible(context, use) || isOwnInspection(context, plan, use)) return;
+    if (isContained(context, use)) return;
     found.add({ outcome: verdict.outcome, reason: verdict.reason, use, hasTokens });
     callerIds.add(use.caller.id);
   };

@@ -2,6 +2,7 @@ import type { PathReport } from '@lockstep/contract/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { findSecretSummary, iterateSecretNames, type SecretSummary } from '@lockstep/engine-kv/inventory';
+import { useResolutionMs } from '../../../apply/uses/limits.ts';
 import { requestPathSegmentsMax } from '../../../limits.ts';
 import { resolveKvPath } from '../../../request/kv-path.ts';
 import { findNodeRoute } from '../../../request/node-route.ts';
@@ -9,11 +10,10 @@ import { canonicalizePath, canonicalizeRequestTarget } from '../../../request/pi
 import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { isEntityContained } from '../holder.ts';
 import { formatTime, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
 import { findConsumedObject, readSettings } from './engine-objects.ts';
 import { UseCollector } from './format-uses.ts';
-import { iteratePathUses, listHostIds, type Use } from './recorded-uses.ts';
+import { isContained, iteratePathUses, listHostIds, type Use } from './recorded-uses.ts';
 import { findWhoCan } from './who-can.ts';
 
 /** A path that the client may see. */
@@ -35,11 +35,18 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   await addNotes(context, located, shortPath);
   const [did, outdated] = [new UseCollector(context), new UseCollector(context)];
   const readers = new Map<string, Use>();
+  const writers = new Set<string>();
+  // The author of a patch has the other fields only after reading the previous version.
+  const isAuthor = (use: Use): boolean =>
+    writers.size === 1 &&
+    writers.has(identifyReader(use)) &&
+    (secret?.author?.operation !== 'patch' || use.revision?.version === secret.version - 1);
   const isCurrent = ({ revision }: Use): boolean =>
     revision?.version === secret?.version && revision?.writtenMs === secret?.writtenMs;
   for await (const use of iteratePathUses(context, scope, storedPath)) {
     if (use.isMissing && target !== 'missing-secret') continue;
     did.add(use);
+    if (secret !== undefined && mayHaveWritten(use, secret)) writers.add(identifyReader(use));
     if (secret === undefined || use.capability !== 'read') continue;
     const known = readers.get(identifyReader(use));
     if (known === undefined || isCurrent(use) || (!isCurrent(known) && known.lastMs < use.lastMs))
@@ -47,7 +54,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   }
   for (const use of readers.values()) {
     await context.pace();
-    if (!isCurrent(use) && !isContained(context, use)) outdated.add(use);
+    if (!isCurrent(use) && !isAuthor(use) && !isContained(context, use)) outdated.add(use);
   }
   return {
     kind: 'path',
@@ -83,10 +90,10 @@ async function addNotes(context: ReportContext, located: LocatedPath, shortPath:
     notes.add(`${object} does not exist. Check the spelling of the path.`);
 }
 
-/** Also checks the caller's host. An orphan token may have been spared, so only the token of a login counts. */
-function isContained({ host }: ReportContext, { caller }: Use): boolean {
-  const ids = caller.loginMount === '' ? [] : [caller.entityId, ...listHostIds(caller)];
-  return ids.some((id) => isEntityContained(host, caller.scope, id));
+/** Reports whether a use can be the write of the current version. Its time alone is not exact enough. */
+function mayHaveWritten({ caller, capability, lastMs, isMerged }: Use, { author, writtenMs }: SecretSummary): boolean {
+  if (isMerged || author?.operation !== capability || lastMs + useResolutionMs <= writtenMs) return false;
+  return author.entityId === caller.entityId && (author.entityId !== '' || author.actor === caller.displayName);
 }
 
 /** A change of its policies or a new enrollment makes a new caller of a workload. The earlier caller never reads again. */

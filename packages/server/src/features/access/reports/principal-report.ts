@@ -61,6 +61,7 @@ export async function reportPrincipal(
     kind: 'principal',
     principal: found.reference,
     matched_by: found.matchedBy,
+    credential_host: found.credentialHost ?? null,
     is_disabled: entity?.isDisabled === true,
     logins: listLogins(context, scope, entity).map(({ mountPath, name }) => ({ auth_mount: mountPath, name })),
     ...(await describeAccess(context, found, callers)),

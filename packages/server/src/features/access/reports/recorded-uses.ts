@@ -3,6 +3,7 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { findScope, type Scope } from '../../../request/scope.ts';
 import { useResolutionMs } from '../../../apply/uses/limits.ts';
 import type { UseCaller } from '../../../apply/uses/facts.generated.ts';
+import { isEntityContained } from '../holder.ts';
 import * as stored from '../uses/read-uses.ts';
 import type { ReportContext, RoleIndex } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
@@ -55,6 +56,12 @@ export async function* iteratePathUses(context: ReportContext, scope: Scope, pat
 /** Lists the entities that vouched for a caller, such as a workload's host. Whoever enrolled the host is not among them. */
 export function listHostIds({ linkedEntities }: Caller): readonly string[] {
   return linkedEntities.filter(({ isHandedOver }) => !isHandedOver).map(({ entityId }) => entityId);
+}
+
+/** Reports whether a use's caller or its host is contained. An orphan token may have been spared, so only the token of a login counts. */
+export function isContained({ host }: ReportContext, { caller }: Use): boolean {
+  const ids = caller.loginMount === '' ? [] : [caller.entityId, ...listHostIds(caller)];
+  return ids.some((id) => isEntityContained(host, caller.scope, id));
 }
 
 /** A use that is repeated soon after its recorded time is not recorded again. */

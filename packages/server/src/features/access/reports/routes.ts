@@ -30,6 +30,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { Host } from '../../../request/host.ts';
 import { TenantQueryQueues } from '../../cluster/query-queue.ts';
+import { unstoredCredentialHint } from '../resolve-principal.ts';
 import type { FlushMembers } from '../uses/evidence.ts';
 import type { ReportContext } from './context.ts';
 import { findPrincipal, findPrincipalAtPath } from './find-principal.ts';
@@ -62,7 +63,10 @@ function neverRecorded(): never {
 type OwnFields<Request> = Record<Exclude<keyof Request, keyof ReportRequest>, unknown>;
 
 const commonFields = {
-  since: durationField({ description: 'Length of the period, such as 90d; 0 selects the whole record', default: 0 }),
+  since: durationField({
+    description:
+      'Length of the period, such as 90d; 0 selects the whole record. The default is 0, or up to 90d for unused',
+  }),
   offset: integerField({ description: 'Number of items to skip in each list', default: 0, max: pageOffsetMax }),
   limit: integerField({
     description: 'Maximum items in each list',
@@ -212,6 +216,6 @@ async function reportPathOrPrincipal(
 function createUnknownNameError(): LockstepError {
   return new LockstepError(
     'not-found',
-    'no entity, login, group, role, policy or credential that you may see has this name',
+    `no entity, login, group, role, policy or credential that you may see has this name; ${unstoredCredentialHint}`,
   );
 }

@@ -12,7 +12,7 @@ import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../cluster/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
-import { gapsPerReportMax, reportLengthMax, upgradedPeriodMsMin } from './limits.ts';
+import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault, upgradedPeriodMsMin } from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 
@@ -28,7 +28,7 @@ interface ReportJob {
   /** The route's path, on which the client may have `sudo`. */
   readonly path: string;
   /** `since` is in seconds. 0 selects the whole record. */
-  readonly fields: PageRange & { readonly since: number };
+  readonly fields: PageRange & { readonly since: number | undefined };
   readonly build: (context: ReportContext) => Promise<JsonObject>;
 }
 
@@ -50,17 +50,17 @@ async function buildInTurn(
   const pace = createPacer(call.signal);
   const flush = await flushMembers();
   const record = readEvidence(host, scope, flush, { withDescendants: true });
-  const startMs = fields.since === 0 ? record.startMs : Math.max(0, flush.nowMs - fields.since * 1_000);
-  const evidence = formatEvidence(
-    record,
-    fields.since === 0 ? getDefaultStartMs(record, flush.nowMs) : startMs,
-    flush.nowMs,
-  );
+  const { since } = fields;
+  const earliestMs = since === undefined && path === 'sys/access/unused' ? flush.nowMs - unusedPeriodMsDefault : 0;
+  const startMs = since ? Math.max(0, flush.nowMs - since * 1_000) : Math.max(record.startMs, earliestMs);
+  const newAfterMs = since ? startMs : Math.max(startMs, flush.nowMs - newObjectAgeMsMax);
+  const periodStartMs = since ? startMs : Math.max(getDefaultStartMs(record, flush.nowMs), earliestMs);
+  const evidence = formatEvidence(record, periodStartMs, flush.nowMs);
   const visibility = new Visibility(host, call, path);
   const { restriction } = visibility;
   const notes = new Set(restriction === undefined ? [] : [restriction]);
   const current = { state: host.state.bind(host), acls: new AclCache() };
-  const context = { host, call, scope, current, visibility, range: fields, startMs, evidence, notes, pace };
+  const context = { host, call, scope, current, visibility, range: fields, startMs, newAfterMs, evidence, notes, pace };
   const queue = path === 'sys/access/unused' ? unusedQueues : queues;
   const body = await queue.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
   requireBoundedLength(body);

@@ -76,7 +76,10 @@ function formatObject(
   const findStatus = (): UnusedObject['status'] => {
     if (isUncertain || [key, ...listFolders(key)].some((one) => uses.possible.has(scope.path + one)))
       return 'possibly-used';
-    if (createdMs !== undefined && createdMs > context.startMs) return 'new';
+    if (createdMs !== undefined && createdMs > context.newAfterMs) return 'new';
+    // An imported object had its uses elsewhere, and a young record says little about it.
+    const recordStartMs = Date.parse(context.evidence.record_start);
+    if ((createdMs ?? Infinity) < recordStartMs && context.newAfterMs <= recordStartMs) return 'not-recorded';
     const isForwarded = listForwardedPaths(context, scope).some((mount) => path.startsWith(mount));
     return context.evidence.is_complete && !isForwarded ? 'unused' : 'not-recorded';
   };
