@@ -1,7 +1,8 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
+import { ChangeFeeds } from '@lockstep/agent/changes/change-feed';
 import { type LoginMethod, readCredentialFile } from '@lockstep/agent/login/login-methods';
 import { openSession } from '@lockstep/agent/login/session';
 import { openSource, type SourceClient, type SourceOptions } from '@lockstep/agent/sources/source';
@@ -9,6 +10,7 @@ import { type AuthenticatedClient, type Client, openHttpClient, requireApplied }
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { waitUntil } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 let cluster: SecretsCluster;
@@ -175,6 +177,30 @@ describe('a source without a lease', () => {
     expect(Object.keys(source.revealFields())).toEqual(['username', 'password']);
     expect(getDelayMs()).toBeLessThanOrEqual(31_000);
     await cluster.write('database/rotate-role/fixed');
+    await refresh();
+    await cluster.query(source.revealFields());
+  });
+
+  it("follows a manual rotation without polling, if the host has the guide's policy", async () => {
+    const guide = readFileSync(new URL('../../../docs/delivery/fleet.md', import.meta.url), 'utf8');
+    await cluster.write('sys/policies/acl/events', {
+      policy: /## Learn of changes.*?```hcl(.*?)```/s.exec(guide)?.[1],
+    });
+    const login = await createAppRole('host', 'none');
+    await cluster.write('auth/approle/role/host', { token_policies: 'events' });
+    await cluster.query(cluster.postgresql.admin, 'CREATE ROLE orders LOGIN');
+    await cluster.write('database/static-roles/orders', { db_name: 'test', username: 'orders', rotation_period: '1h' });
+    const feeds = new ChangeFeeds(cluster.connection, () => undefined);
+    const { source, refresh, getDelayMs } = await open(cluster.admin, 'database/static-creds/orders', {
+      changes: feeds.getWatcher(logIn(login)),
+    });
+    onTestFinished(() => source.close({ revoke: false }));
+    await waitUntil(() => feeds.connectedCount === 1, 'the subscription');
+    expect(getDelayMs()).toBeGreaterThan(2_000);
+    await cluster.write('database/rotate-role/orders');
+    await waitUntil(() => getDelayMs() <= 2_000, 'the event');
+    const report = await cluster.write('sys/access/lookup', { name: 'database/static-creds/orders' });
+    expect(JSON.stringify(report)).toContain('"event_type":"database/rotate"');
     await refresh();
     await cluster.query(source.revealFields());
   });
