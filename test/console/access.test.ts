@@ -122,6 +122,14 @@ describe('the access reports', () => {
     expect([...urls, page.url()].join()).not.toContain(tokens.linus);
   });
 
+  browserTest('find the host that obtained a database user', async (page) => {
+    await open(page, '#/access');
+    await page.getByLabel('Secret, principal or credential').fill(databaseUser);
+    await press(page, 'Look up');
+    await follow(page.getByRole('status').filter({ hasText: workload }), 'web-2');
+    await waitForTitle(page, 'web-2');
+  });
+
   browserTest('page through and filter more principals than one response has', async (page) => {
     await write('sys/policies/acl/fleet', { policy: 'path "secret/data/fleet" { capabilities = ["read"] }' });
     for (let id = 100; id < 230; id += 1) await write(`auth/approle/role/node-${id}`, { token_policies: 'fleet' });
@@ -190,7 +198,7 @@ describe('searches and leases', () => {
     await page.getByRole('link', { name: 'secret/payments/stripe' }).waitFor();
     await page.getByText('Searched for secret/payments/stripe').waitFor();
     await open(page, '#/audit?path=secret/payments/stripe');
-    await page.getByText(`Searched for ${secret}`).waitFor();
+    await page.getByText(`Searched for ${secret}, and the same name under metadata/`).waitFor();
     await follow(page.getByRole('row', { name: workload }), 'web-1');
     await waitForTitle(page, 'web-1');
     await open(page, '#/credentials?below=database/');

@@ -193,7 +193,10 @@ function Coverage({ paths, nodes }: Page): JSX.Element {
     `${asString(name)} (${formatLocalTime(Date.parse(asString(time))) || 'unknown'})`;
   return (
     <div class="evidence" role="note" aria-label="Evidence">
-      <SearchedPaths paths={paths} />
+      <SearchedPaths
+        paths={paths.slice(0, 1)}
+        suffix={paths.length > 1 ? ', and the same name under metadata/, destroy/ and the other KV paths' : ''}
+      />
       <p>Requests before the start of a node's log are unknown: {nodes.map(formatStart).join(', ')}.</p>
     </div>
   );

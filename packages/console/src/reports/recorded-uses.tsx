@@ -9,7 +9,9 @@ export const recordedUseColumns: Columns<ReportedUse> = {
   Caller: ({ caller }) => <Caller {...caller} />,
   Request: (use) => (
     <>
-      {use.capability} <PathLink namespace={use.namespace} path={use.display_path} />
+      {use.capability}
+      {use.event_type === undefined ? '' : ` (${use.event_type})`}{' '}
+      <PathLink namespace={use.namespace} path={use.display_path} />
       {use.is_merged ? <p class="muted">Some paths below it; the record does not say which</p> : null}
     </>
   ),

@@ -27,7 +27,7 @@ const statusTexts = {
   unused: 'Not used',
   'not-recorded': 'Unknown: the record has gaps',
   'possibly-used': 'Possibly used',
-  new: 'Created in this period',
+  new: 'Too new to tell',
 };
 
 const columns: Columns<UnusedObject> = {
@@ -46,7 +46,7 @@ const columns: Columns<UnusedObject> = {
 
 /** Page that lists the objects without a recorded use. An empty `since` selects the whole record. */
 export function UnusedPage({ since = `${defaultUnusedDays}d` }: { readonly since: string | undefined }): JSX.Element {
-  const query = useReport('unused', since === '' ? {} : { since });
+  const query = useReport('unused', { since: since || '0' });
   const { homeCache } = useSession();
   // The home page must not show an older result than this one.
   useEffect(() => homeCache.clear(), []);
