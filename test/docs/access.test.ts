@@ -1,10 +1,13 @@
 import { execFile } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { nextBasePort } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { waitTimeoutMs } from '../support/wait.ts';
@@ -59,8 +62,34 @@ test('review.md shows a reviewer each reader with its host, and who else can rea
   const output = await runGuide('review.md');
   const reviewed = output.slice(output.indexOf('Uploaded policy: reviewer'));
   expect(reviewed).toMatch(/read +spiffe:\/\/example.org\/orders +web-1 +auth\/spiffe\/role\/orders /);
-  expect(reviewed).toMatch(/^entity mia .* group operators > policy admin /m);
+  expect(reviewed).toMatch(/^entity mia .*\n {2}group operators > policy admin: \*$/m);
   expect(output).toMatch(/^certificate +web-2.example.org /m);
+});
+
+test('trace-a-credential.md finds the host of an SVID, and of a revoked database user', async () => {
+  const database = await startDevPostgresql(nextBasePort());
+  if ('missing' in database) throw new Error(database.missing);
+  onTestFinished(() => database.stop());
+  await enableDatabaseEngine(
+    { caFile: node.caFile, rootToken: node.rootToken, waitForLeader: async () => node },
+    database,
+  );
+  await node.data('POST', 'sys/policies/acl/web', { policy: 'path "database/creds/app" { capabilities = ["read"] }' });
+  const issue = async (token: string) => JSON.parse((await node.call('GET', 'database/creds/app', { token })).text);
+  const [leased] = [await issue(tokens.ordersOnWeb2), await issue(tokens.ordersOnWeb1)];
+  await node.data('POST', 'sys/leases/revoke', { lease_id: leased.lease_id });
+  const { secret_id } = await node.data('POST', 'auth/approle/role/web-1/secret-id', {});
+  const login = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 'web-1', secret_id } });
+  const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' });
+  const minted = await node.call('POST', 'spiffe/role/hosts/mintx509', {
+    token: JSON.parse(login.text).auth.client_token,
+    body: { public_key: key, workload: { name: 'orders' } },
+  });
+  const prelude = `AUDIT=${node.auditFile} DATABASE_USER=${leased.data.username}; echo '${JSON.parse(minted.text).data.certificate}' > svid.pem`;
+  expect((await runGuide('trace-a-credential.md', prelude)).trim().split('\n')).toEqual([
+    expect.stringMatching(/ role=web-1 .* spiffe\/role\/hosts\/mintx509 /),
+    expect.stringMatching(/ host=web-2 .* database\/creds\/app /),
+  ]);
 });
 
 test('remove-unused.md removes only what is unused', async () => {

@@ -61,10 +61,17 @@ describe('access', () => {
     async (path) => {
       const out = await succeed(`access ${path}`);
       expect(out).toMatch(/^secret\/orders\/stripe: .*\nPath: secret\/data\/orders\/stripe\n/);
-      expect(out).toMatch(/^entity mia .* group shop > policy orders +secret\/data\/orders\/\*/m);
+      expect(out).toMatch(/^entity mia .*\n {2}group shop > policy orders: secret\/data\/orders\/\*/m);
       expect(out).toMatch(/^Evidence: .* no gaps/m);
     },
   );
+
+  test('lists the rules of the default policy only in its own report', async () => {
+    const out = await succeed('access mia');
+    expect(out).toContain('Can do (1)');
+    expect(out).toMatch(/^The default policy adds \d+ rules/m);
+    expect(await succeed('access -kind=policy default')).toContain('cubbyhole/*');
+  });
 
   test('reads a token from stdin, and does not print it', async () => {
     const out = await succeed('access -', withStdin(`${miaToken}\n`));

@@ -34,13 +34,16 @@ export function formatPathReport(report: PathReport): string {
         : `No read of version ${current.version} is recorded for ${formatCount(current.not_read_by.total, 'earlier reader')}. See lockstep access outdated.`,
     ]),
     formatSection('Who did', did, buildUseColumns(name)),
-    formatSection('Who can', can, {
-      Principal: ({ principal }) => formatReference(principal),
-      Capabilities: ({ capabilities }) => capabilities.join(','),
-      Through: ({ rules }) => rules.map(formatAssignment).join('; '),
-      Rule: ({ rules }) => [...new Set(rules.map(({ rule }) => rule))].join('; '),
-      'Depends on': ({ conditions }) => conditions.join(','),
-    }),
+    formatSection(
+      'Who can',
+      can,
+      {
+        Principal: ({ principal }) => formatReference(principal),
+        Capabilities: ({ capabilities }) => capabilities.join(','),
+        'Depends on': ({ conditions }) => conditions.join(','),
+      },
+      ({ rules }) => rules.map((one) => `${formatAssignment(one)}: ${one.rule}`),
+    ),
     `\n${formatEvidence(report)}`,
   ].join('');
 }
@@ -92,14 +95,27 @@ export function formatPrincipalReport(report: PrincipalReport): string {
       Policy: ({ policy, exists }) => `${formatName(policy)}${exists ? '' : ' (does not exist)'}`,
       Through: (assignment) => listSteps(assignment).join(' > '),
     }),
-    formatSection('Can do', report.can, {
+    formatRules(report),
+    `\n${formatEvidence(report)}`,
+  ].join('');
+}
+
+/** Only counts the rules of `default`, which nearly everyone has. The server lists them last. */
+function formatRules({ principal, can }: PrincipalReport): string {
+  const items = can.items.filter(({ policy }) => principal.kind === 'policy' || policy.name !== 'default');
+  const omitted = items.length < can.items.length ? can.total - items.length : 0;
+  const table = formatSection(
+    'Can do',
+    { items, total: can.total - omitted },
+    {
       Rule: ({ policy, rule }) => policy.namespace + rule,
       Capabilities: ({ capabilities }) => capabilities.join(','),
       Policy: ({ policy }) => formatName(policy),
       'Depends on': ({ conditions }) => conditions.join(','),
-    }),
-    `\n${formatEvidence(report)}`,
-  ].join('');
+    },
+  );
+  if (omitted === 0) return table;
+  return `${table}\nThe default policy adds ${formatCount(omitted, 'rule')}. See lockstep access -kind=policy default.\n`;
 }
 
 const unusedTitles = [
@@ -153,6 +169,10 @@ export function formatTightenNotes(report: TightenReport): string {
   ].join('');
 }
 
+export function formatCapability({ capability, event_type: type }: ReportedUse): string {
+  return type === undefined ? capability : `${capability} (${type})`;
+}
+
 export function formatUsedPath({ namespace, display_path: path, is_merged: isMerged }: ReportedUse): string {
   return `${namespace}${path}${isMerged ? ' (possibly)' : ''}`;
 }
@@ -161,7 +181,7 @@ export function formatUsedPath({ namespace, display_path: path, is_merged: isMer
 function buildUseColumns(subject?: string): Columns<ReportedUse> {
   return {
     'Last used': ({ last_used: time }) => formatTime(time),
-    Capability: ({ capability }) => capability,
+    Capability: formatCapability,
     Path: (use) => (formatUsedPath(use) === subject ? '' : formatUsedPath(use)),
     ...callerColumns,
     Address: ({ address }) => address,

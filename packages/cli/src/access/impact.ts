@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
 import type { ApiClient } from '../api.ts';
 import { CliConnectionError, CliError } from '../failure.ts';
-import { formatUsedPath } from './format-reports.ts';
+import { formatCapability, formatUsedPath } from './format-reports.ts';
 import { readReport } from './read-report.ts';
 import {
   callerColumns,
@@ -85,7 +85,7 @@ export function formatImpact(impact: Impact, changes: readonly Pick<Change, 'nam
     formatLines(unknown),
     formatSection('Affected uses', report.impacted, {
       ...callerColumns,
-      Access: (use) => `${use.capability} ${formatUsedPath(use)}`,
+      Access: (use) => `${formatCapability(use)} ${formatUsedPath(use)}`,
       'Last used': ({ last_used: time }) => formatTime(time),
       Outcome: ({ outcome, reason }) =>
         outcome === 'may-be-denied' ? `may be denied: ${reason}` : outcome.replaceAll('-', ' '),

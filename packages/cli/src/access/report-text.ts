@@ -9,16 +9,25 @@ export type Columns<T> = { readonly [heading: string]: (item: T) => string };
 /** JSON output has the other gaps. */
 const printedGapsMax = 3;
 
-/** Formats a table below a blank line and a title, or nothing if the page is empty. */
-export function formatSection<T>(title: string, { items, total }: Page<T>, columns: Columns<T>): string {
+/** Formats a table below a blank line and a title, or nothing if the page is empty. `listDetails` adds lines below a row. */
+export function formatSection<T>(
+  title: string,
+  { items, total }: Page<T>,
+  columns: Columns<T>,
+  listDetails: (item: T) => readonly string[] = () => [],
+): string {
   if (items.length === 0) return '';
   const used = Object.entries(columns).filter(([, cell]) => items.some((item) => cell(item) !== ''));
-  const table = formatMultiColumnTable(
+  const [headings, underlines, ...rows] = formatMultiColumnTable(
     used.map(([heading]) => heading),
     items.map((item) => used.map(([, cell]) => formatPrintable(cell(item)) || '-')),
-  );
+  ).split('\n');
+  const body = items.flatMap((item, at) => [
+    rows[at],
+    ...listDetails(item).map((line) => `  ${formatPrintable(line)}`),
+  ]);
   const count = items.length < total ? `first ${items.length} of ${total}` : total;
-  return `\n${formatLines([`${title} (${count})`])}${table}`;
+  return `\n${formatLines([`${title} (${count})`])}${[headings, underlines, ...body].join('\n')}\n`;
 }
 
 /** Ends each line with a newline, and omits the empty ones. */

@@ -60,10 +60,12 @@ function show(connect: SessionFactory): Command {
 
 function unused(connect: SessionFactory): Command {
   const kinds = ['secret', 'role', 'engine-role', 'secret-id', 'policy', 'entity', 'missing-policy'];
-  return createReportCommand('unused', 'list objects without a recorded use, and references to missing policies', [
-    'lockstep access unused -since=90d',
-    'lockstep access unused -kind=secret -limit=all -format=json',
-  ])
+  return createReportCommand(
+    'unused',
+    'list objects without a recorded use, and references to missing policies',
+    ['lockstep access unused -since=90d', 'lockstep access unused -kind=secret -limit=all -format=json'],
+    '90d, or the whole record if shorter',
+  )
     .addOption(new Option('--kind <kind>', 'list only this kind').choices(kinds))
     .action(async (options: ReportOptions, self: Command) => {
       const session = connect(self);
@@ -111,9 +113,14 @@ function outdated(connect: SessionFactory): Command {
     });
 }
 
-function createReportCommand(name: string, summary: string, examples: readonly string[]): Command {
+function createReportCommand(
+  name: string,
+  summary: string,
+  examples: readonly string[],
+  period = 'the whole record',
+): Command {
   return command(name, summary, examples)
-    .option('--since <duration>', 'the length of the period, such as 90d (default: the whole record)')
+    .option('--since <duration>', `the length of the period, such as 90d (default: ${period})`)
     .addOption(createLimitOption());
 }
 
