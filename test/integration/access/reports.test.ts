@@ -377,6 +377,14 @@ describe('visibility', () => {
   });
 });
 
+test('a young record does not show that an imported secret is unused', async () => {
+  const api = await root.createChild('imported');
+  const time = '2020-01-01T00:00:00Z';
+  await api.write('kv/import/old', { created_time: time, updated_time: time, versions: {} });
+  const { unused } = await api.read<UnusedReport>('sys/access/unused');
+  expect(unused.secret.items).toMatchObject([{ status: 'not-recorded' }]);
+});
+
 // These tests move the clock, so they come last.
 test('unused separates what was not used from what was not recorded', async () => {
   await shop.writePolicy('guard', rule('kv/data/root', 'deny'));
