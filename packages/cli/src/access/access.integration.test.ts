@@ -107,6 +107,11 @@ describe('access', () => {
     );
   });
 
+  test('only a dry run takes a period', async () => {
+    const check = async (options: string) => (await lockstep(`kv delete ${options} secret/old`)).code;
+    expect([await check('-dry-run'), await check('-dry-run -since=90d'), await check('-since=90d')]).toEqual([0, 3, 1]);
+  });
+
   test('outdated has an exit code for each answer', async () => {
     const check = (options = '') => lockstep(`access outdated ${options}secret/orders/db`);
     await succeed('kv put secret/orders/db key=2');

@@ -11,6 +11,7 @@ import { resolveLimit } from './report-command.ts';
 export interface ImpactOptions {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
+  readonly since?: string;
 }
 
 /**
@@ -22,10 +23,11 @@ export interface ImpactOptions {
  */
 export async function approveChange(session: CommandSession, change: Change, options: ImpactOptions): Promise<boolean> {
   const { api, terminal, settings } = session;
+  if (options.since !== undefined && options.dryRun !== true) throw createLocalError('--since requires --dry-run');
   if (settings.preview !== undefined) return true;
   const changes = [{ ...change, path: normalizeApiPath(change.path) }];
   if (options.dryRun === true) {
-    await printDryRun(session, changes);
+    await printDryRun(session, changes, options);
     return false;
   }
   const mode = terminal.environment['LOCKSTEP_IMPACT'] || (terminal.isInteractive === true ? 'confirm' : 'warn');
@@ -43,6 +45,7 @@ export async function approveChange(session: CommandSession, change: Change, opt
 export function addImpactOptions(cmd: Command): Command {
   return cmd
     .option('--dry-run', 'only show who would be denied; exit with 2 if anyone would, or 3 if that is not known')
+    .option('--since <duration>', 'with --dry-run, check only the uses in this period (default: the whole record)')
     .option('-y, --yes', 'do not ask for confirmation if callers would be denied');
 }
 
@@ -53,9 +56,13 @@ function classifyImpact(impact: Impact): CheckResult {
   return report.evidence.is_complete && !report.is_restricted && report.unevaluated.length === 0 ? 'none' : 'unknown';
 }
 
-async function printDryRun(session: CommandSession, changes: readonly Change[]): Promise<void> {
+async function printDryRun(
+  session: CommandSession,
+  changes: readonly Change[],
+  { since }: ImpactOptions,
+): Promise<void> {
   await runCheck(session.exitWith, async () => {
-    const impact = await readImpact(session.api, changes, resolveLimit(session));
+    const impact = await readImpact(session.api, changes, resolveLimit(session), since);
     if (impact.kind !== 'checked') throw createLocalError(`cannot check the impact: ${impact.reason}`);
     session.terminal.print(session.format === 'json' ? formatJson(impact.report) : formatImpact(impact, changes));
     return classifyImpact(impact);

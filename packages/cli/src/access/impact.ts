@@ -30,10 +30,15 @@ const impactPath = 'sys/access/impact';
 const changesMax = 5_000;
 
 /** Asks which recorded uses the changes would deny, and returns at most `limit`. Throws only if it cannot connect. */
-export async function readImpact(api: ApiClient, changes: readonly Change[], limit: number): Promise<Impact> {
+export async function readImpact(
+  api: ApiClient,
+  changes: readonly Change[],
+  limit: number,
+  since?: string,
+): Promise<Impact> {
   try {
     if (!(await isLockstep(api))) return { kind: 'unsupported', reason: 'the server is not Lockstep' };
-    const query = { operation: 'write', path: impactPath, fields: { changes }, limit } as const;
+    const query = { operation: 'write', path: impactPath, fields: { changes, since }, limit } as const;
     return { kind: 'checked', report: await readReport<ImpactReport>(api, query) };
   } catch (error) {
     if (!(error instanceof CliError) || error instanceof CliConnectionError) throw error;

@@ -12,7 +12,13 @@ import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../cluster/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
-import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault, upgradedPeriodMsMin } from './limits.ts';
+import {
+  gapsPerReportMax,
+  newObjectAgeMsMax,
+  reportLengthMax,
+  unusedPeriodMsDefault,
+  upgradedPeriodMsMin,
+} from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 
