@@ -1,5 +1,5 @@
 // Mints SVIDs. Nothing is recorded, so every node and request worker can mint, and the audit line is the only record.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Caller, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   batchField,
@@ -94,6 +94,9 @@ interface MintTerms {
   readonly issuers: Issuers;
   readonly expiresMs: number;
   readonly warnings: readonly string[];
+  readonly identity: Caller['identity'];
+  readonly links: Caller['provenance'];
+  readonly logTimeMs: number;
 }
 
 function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>, kind: 'x509' | 'jwt'): MintTerms {
@@ -118,7 +121,9 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
         ? `the role's ${roleField}`
         : "the mount's max_lease_ttl";
   const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
-  return { config, role, issuers, expiresMs: roundDownToSecond(call.now) + 1000 * seconds, warnings };
+  const expiresMs = roundDownToSecond(call.now) + 1000 * seconds;
+  const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
+  return { config, role, issuers, expiresMs, warnings, identity, links, logTimeMs: getLogTimeMs(call) };
 }
 
 /** Mints one X.509-SVID, or a batch. If one request of a batch is invalid, none is returned. */
@@ -151,7 +156,7 @@ function mintBatch(
 
 function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof itemFields>): JsonObject {
   const { config, role, issuers, expiresMs } = terms;
-  const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, item.workload) };
+  const values = { identity: terms.identity, workload: parseWorkload(role, item.workload) };
   const spiffeId = renderSpiffeId(role, config.trustDomain, values);
   const dnsNames = renderDnsNames(role, values);
   requirePermittedDnsNames(issuers.active, dnsNames);
@@ -162,7 +167,7 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
     spiffeId,
     dnsNames,
     publicKey,
-    provenance: signProvenance(call, spiffeId, publicKey),
+    provenance: signProvenance(call, terms, spiffeId, publicKey),
     notBeforeMs: call.now - backdateMs,
     notAfterMs: expiresMs,
   });
@@ -177,10 +182,15 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
 }
 
 /** Signs the links of the caller and of the SPIFFE ID. Throws `denied` if that ID is contained. */
-function signProvenance(call: Call, spiffeId: string, binding: ProvenanceBinding): string | undefined {
-  const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), getLogTimeMs(call));
+function signProvenance(
+  call: Call,
+  terms: MintTerms,
+  spiffeId: string,
+  binding: ProvenanceBinding,
+): string | undefined {
+  const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), terms.logTimeMs);
   if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
-  return call.cluster.signProvenance(appendLinks(call.caller?.provenance ?? [], [own]), binding);
+  return call.cluster.signProvenance(appendLinks(terms.links, [own]), binding);
 }
 
 /** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */
@@ -198,8 +208,9 @@ function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>
 export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
   const [audience, ...otherAudiences] = fields.audience;
   if (audience === undefined) throw fieldError('audience', 'is required');
-  const { config, role, issuers, expiresMs, warnings } = resolveTerms(call, fields, 'jwt');
-  const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, fields.workload) };
+  const terms = resolveTerms(call, fields, 'jwt');
+  const { config, role, issuers, expiresMs, warnings } = terms;
+  const values = { identity: terms.identity, workload: parseWorkload(role, fields.workload) };
   const spiffeId = renderSpiffeId(role, config.trustDomain, values);
   if (config.isOidcCompatible && spiffeId.length > oidcSubjectLengthMax)
     throw new LockstepError(
@@ -208,7 +219,7 @@ export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFiel
     );
   const jti = role.hasJtiClaim ? { jti: generateUuid(call.random) } : {};
   const entityId = call.caller?.entityId ?? '';
-  const provenance = signProvenance(call, spiffeId, { sub: spiffeId, exp: expiresMs / 1000 });
+  const provenance = signProvenance(call, terms, spiffeId, { sub: spiffeId, exp: expiresMs / 1000 });
   const token = await signJwtSvid(call, issuers.active, {
     ...renderClaims(role.claims, values, call.now),
     iss: getIssuerUrl(call, config),
