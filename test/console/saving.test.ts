@@ -78,6 +78,15 @@ browserTest('saves a return to the old value while the first save is being reloa
   expect(await call('GET', path)).toMatchObject({ max_mounts: 3 });
 });
 
+browserTest('shows a saved value in the cluster file while it is being reloaded', async (page) => {
+  const release = await holdReads(page, await openQuotas(page, 'previewed'));
+  await save(page, 'Max mounts', '5');
+  await page.locator('summary', { hasText: 'Cluster file' }).press('Enter');
+  const yaml = await page.getByLabel('Cluster file YAML').innerText();
+  await release();
+  expect(yaml).toContain('max_mounts: 5');
+});
+
 browserTest("does not send a saved input again over someone else's change", async (page) => {
   const path = await openQuotas(page, 'repeated');
   // The stored value stays 3, so the reload brings no change.

@@ -45,9 +45,12 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   // Saved inputs stand in for the stored values until those are reloaded.
   const [saved, setSaved] = useState<Draft>({});
   useLayoutEffect(() => setSaved((before) => (Object.keys(before).length === 0 ? before : {})), [stored]);
-  const getValues = (): FormValues => ({ name: name.trim(), changes: collectChanges(form, stored, draft, saved) });
+  const getValues = (): FormValues => ({
+    name: name.trim(),
+    changes: collectChanges(form, stored, { ...saved, ...draft }),
+  });
   const submit = async (): Promise<void> => {
-    await props.onSubmit(getValues());
+    await props.onSubmit({ name: name.trim(), changes: collectChanges(form, stored, draft, saved) });
     if (stored === undefined) return;
     const isShown = (key: string): boolean => form.fields.some((field) => field.name === key && !field.isSensitive);
     setSaved((before) => ({ ...before, ...Object.fromEntries(Object.entries(draft).filter(([key]) => isShown(key))) }));
