@@ -180,7 +180,8 @@ async function checkDrift(machines: ServerProcesses, token: string): Promise<voi
   await call(first, token, 'auth/kubernetes/role/web', { bound_service_account_names: ['*'] });
   const [code, drift] = await run('drift');
   assert(code === 2 && drift.startsWith('~ auth/kubernetes/role/web\n'), drift);
-  await run('apply');
+  assert.notEqual((await run('apply'))[0], 0, 'narrowing a role that is in use must need confirmation');
+  assert.equal((await run('apply -yes'))[0], 0);
   assert.deepEqual(await run('drift'), [0, 'Nothing differs.\n']);
   console.log(`a manual change was detected and reverted:\n${drift}`);
 }
