@@ -1,0 +1,162 @@
+// The JSON of the routes under `sys/services` and `sys/hosts`. This module has only types, so that the agent, the CLI and
+// the console can share it.
+//
+// Each route acts on the request's namespace, and paths are relative to it. A time is in RFC 3339 format.
+
+/** The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file. */
+export type ServiceDefinition = {
+  /** The name of an identity group. */
+  readonly owner: string;
+  readonly runs_on: ServicePlace;
+  /** Maps a prefix to `PATH`, or a variable to `PATH#FIELD`, as in `.lockstep-env`. A KV path has no `data/`. */
+  readonly env?: { readonly [name: string]: string };
+  /** Maps a file name to the settings that a CSI volume accepts. */
+  readonly files?: { readonly [name: string]: ServiceFile };
+  /** The services that may call this one. */
+  readonly peers?: readonly string[];
+};
+
+/** `mount` is the auth method's path. It defaults to `kubernetes` or `jwt`. */
+export type ServicePlace =
+  | { readonly hosts: string }
+  /** The service account, as `NAMESPACE/NAME`. */
+  | { readonly kubernetes: string; readonly mount?: string }
+  | { readonly github: ServiceRepository; readonly mount?: string }
+  | { readonly gitlab: ServiceRepository; readonly mount?: string };
+
+export type ServiceRepository = { readonly repository: string; readonly branch: string };
+
+/** See "A file" in docs/delivery/agent-configuration.md. */
+export type ServiceFile = { readonly [key: string]: string | readonly string[] | { readonly [name: string]: unknown } };
+
+/** `GET sys/services/NAME`. The service's own token may read it. */
+export type Service = ServiceDefinition & {
+  readonly name: string;
+  /** Starts at 1, and increases with each change of the definition or of `delivery`. */
+  readonly version: number;
+  readonly updated_time: string;
+  /** The API paths of the objects that belong to the service alone. */
+  readonly derived: readonly string[];
+  readonly delivery: ServiceDelivery;
+};
+
+/** What an agent, a CSI driver or `lockstep run` obtains for the service. */
+export type ServiceDelivery = {
+  readonly env: { readonly [name: string]: string };
+  /** The definition's files, with each PKI role replaced by the derived one. */
+  readonly files: { readonly [name: string]: ServiceFile };
+  /** Null if the namespace has no SPIFFE mount. */
+  readonly spiffe: {
+    readonly id: string;
+    /** For example `spiffe/role/service-orders`, or `spiffe/role/hosts-web` on hosts. */
+    readonly role: string;
+    /** The SPIFFE IDs of the definition's peers. */
+    readonly peers: readonly string[];
+  } | null;
+};
+
+/** `LIST sys/services`, with `after` and `limit`. Without `sudo`, it has only the services that the caller can read. */
+export type ServiceList = {
+  readonly keys: readonly string[];
+  readonly key_info: { readonly [name: string]: ServiceSummary };
+};
+
+export type ServiceSummary = Pick<Service, 'owner' | 'runs_on' | 'version' | 'updated_time'> & {
+  /** True if the caller is a member of the owner group. */
+  readonly is_own: boolean;
+};
+
+/** `GET sys/services/NAME/check`. It creates no credential. */
+export type ServiceCheck = {
+  readonly name: string;
+  /** True if no step has failed. */
+  readonly ok: boolean;
+  /** In the order of a delivery, so the first failure is the first missing piece. */
+  readonly steps: readonly ServiceCheckStep[];
+};
+
+export type ServiceCheckStep = {
+  readonly kind: 'owner' | 'derived' | 'place' | 'login' | 'identity' | 'secret' | 'database' | 'certificate' | 'peer';
+  /** A path, or the name of a group or service. */
+  readonly subject: string;
+  /** A warning does not stop the delivery. */
+  readonly result: 'ok' | 'warning' | 'failed';
+  /** What was found. It never contains a secret's value. */
+  readonly message: string;
+  /** What to do. Empty if the result is `ok`. */
+  readonly next_step: string;
+  /** For a KV secret that is missing or lacks fields: where to add them. */
+  readonly missing_secret?: { readonly mount: string; readonly path: string; readonly fields: readonly string[] };
+};
+
+/** `GET sys/services/NAME/status`. */
+export type ServiceStatus = {
+  readonly name: string;
+  readonly version: number;
+  readonly instances: readonly ServiceInstance[];
+  /** The numbers of credentials that the service holds now. */
+  readonly credentials: { readonly tokens: number; readonly leases: number };
+  /** Newest first. */
+  readonly denials: readonly ServiceDenial[];
+  /** Says which of the lists are incomplete, and why. */
+  readonly notes: readonly string[];
+};
+
+export type ServiceInstance = {
+  readonly kind: 'host' | 'pod' | 'job';
+  readonly name: string;
+  readonly last_seen_time: string | null;
+  /** The paths that the instance obtained. The times are exact to an hour. */
+  readonly received: readonly { readonly path: string; readonly time: string }[];
+  /** The last report of a host's agent. */
+  readonly report?: HostServiceReport;
+};
+
+export type ServiceDenial = {
+  readonly time: string;
+  readonly operation: string;
+  readonly path: string;
+  /** The host or pod, or empty. */
+  readonly instance: string;
+  readonly reason: string;
+};
+
+/** `GET sys/hosts`, with `group`, `after` and `limit`. */
+export type HostList = {
+  readonly hosts: readonly EnrolledHost[];
+  /** The `after` of the next page, or empty. */
+  readonly next: string;
+};
+
+export type EnrolledHost = {
+  /** Unique in the namespace. */
+  readonly name: string;
+  readonly group: string;
+  readonly state: 'invited' | 'enrolled' | 'contained';
+  readonly agent_version: string;
+  readonly last_contact_time: string | null;
+  readonly services: readonly HostServiceReport[];
+};
+
+/** `GET sys/hosts/self`, with a host's token. It says how the host obtains the tokens of its services. */
+export type HostIdentity = {
+  readonly name: string;
+  readonly group: string;
+  /** The role that mints the services' SVIDs. Its placeholder `workload.name` takes a service's name. */
+  readonly spiffe_role: string;
+  /** The SPIFFE auth method, and one of its audiences. A service logs in to its role `service-NAME`. */
+  readonly login_mount: string;
+  readonly login_audience: string;
+};
+
+/** `POST sys/hosts/self`, with a host's token. */
+export type HostReport = { readonly agent_version: string; readonly services: readonly HostServiceReport[] };
+
+export type HostServiceReport = {
+  readonly name: string;
+  /** The version of the definition that the agent delivers, or 0 if it has not read one. */
+  readonly version: number;
+  readonly ready: boolean;
+  /** The agent's last error, or empty. */
+  readonly error: string;
+};
