@@ -202,7 +202,7 @@ export function listNotes(
     [revoked.certificates > 0, 'A peer accepts a revoked certificate unless it checks the CRL or OCSP.'],
     [
       true,
-      'A login is not blocked if it uses an unstored certificate, or a password or secret ID that the principal read or set for another.',
+      'A login is not blocked if it uses a certificate that is unstored or from a child or sibling namespace, or a password or secret ID that the principal read or set for another.',
     ],
     [
       true,
