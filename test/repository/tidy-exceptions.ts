@@ -63,6 +63,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'yaml-parsing',
+    path: 'packages/cli/src/hosts/agent-files.ts',
+    because: "edits the agent's own file, after the bounded parser has accepted it",
+  },
+  {
+    rule: 'yaml-parsing',
     path: 'packages/auth/src/kubernetes/namespace-selector.ts',
     because: 'limits the tokens and the depth first, and allows no aliases',
   },

@@ -34,3 +34,5 @@ export const tunnelTimeoutMs = 10_000;
 /** Limits of a folder of CA certificates, which is read for each new connection. They fit a system's trust store several times. */
 export const caFolderEntriesMax = 2_000;
 export const caFolderBytesMax: number = 8 * 1024 * 1024;
+/** Maximum certificates that are read from a server's unverified chain. */
+export const presentedCertificatesMax = 10;

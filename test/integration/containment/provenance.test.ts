@@ -64,7 +64,7 @@ describe('routes that return a credential', () => {
     /^(auth\/\w+\/(login|oidc\/)|sys\/(wrapping\/|mfa\/validate|console\/session)|database\/creds\/|pki\/(.*\/)?acme\/)/;
   /** These return a credential without links, and the status lists their path for review. */
   const reviewed =
-    /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/(cluster\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$))/;
+    /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/(cluster\/invite$|hosts\/.*\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$))/;
   /** A code expires within minutes, and a cubbyhole ends with its token. No token authorizes the routes below `sys/`. */
   const exceptions = /^(totp\/code\/|cubbyhole\/|sys\/(init|break-glass|cluster\/(admit|gather))$)/;
   /** The routes of each mount that return no credential. `*` stands for one or more segments. */
@@ -81,7 +81,9 @@ describe('routes that return a credential', () => {
     ssh: '(config|import)/* issuers/import (roles|issuer)/: .*public_key verify lookup',
     transit:
       '(keys|import|config)/* (derive-key|encrypt|rewrap|verify)/: wrapping_key restore hash random cache-config',
-    sys: 'health leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down time/rewind (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
+    sys: 'health hosts leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down time/rewind (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
+    'sys/hosts': 'self groups/:/remove',
+    'sys/services': ': :/(check|status)',
     'sys/cluster': 'members promote demote remove transfer leave upgrade join',
     'sys/storage/raft': 'autopilot/* bootstrap(/*)? compact configuration join snapshot-force',
     'sys/(generate-root|rekey|rotate)': 'attempt init verify config root',

@@ -38,6 +38,7 @@ export async function runLoginScenario(
 
   await write('auth/approle/role/web', { role_id: 'recorded', secret_id_num_uses: 2, token_policies: ['reader'] });
   await write('auth/approle/role/gone', {});
+  await write('auth/approle/role/fleet', { alias_from_metadata: 'host' });
   for (const role of ['web', 'gone']) await write(`auth/approle/role/${role}/custom-secret-id`, { secret_id: 'kept' });
   await write('auth/approle/login', { role_id: 'recorded', secret_id: 'kept' });
   const { secret_id: spare } = await write('auth/approle/role/web/secret-id', {

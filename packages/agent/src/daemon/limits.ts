@@ -8,3 +8,11 @@ export const controlPollIntervalMs = 100;
 export const metricsConnectionsMax = 16;
 /** Time for which the metrics are reused. One read from a socket can hold thousands of requests, which would block renewals. */
 export const metricsCacheMs = 1_000;
+/** Interval between an enrolled host's reports while nothing changes. */
+export const hostReportIntervalMs: number = 5 * 60_000;
+/** Changed reports that are sent at once. Further ones wait for that interval. */
+export const hostReportBurst = 8;
+/** Interval between the checks whether that report has changed. */
+export const hostReportCheckIntervalMs = 1_000;
+/** Length of an error in a host's report. The server keeps no more. */
+export const reportedErrorLengthMax = 400;

@@ -4,8 +4,9 @@ import { appendOwnLink, createLink, derivePrincipal } from '@lockstep/contract/p
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { rolePrefix } from '../roles/role-name.ts';
+import { findAliasName } from './alias-name.ts';
 import { destroySecretId } from './destroy-secret-ids.ts';
-import type { AppRoleFact, IssuedSecretId } from './facts.generated.ts';
+import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { allSecretIdsPrefix } from './keys.ts';
@@ -13,16 +14,17 @@ import { readSecretId } from './secret-id-record.ts';
 
 export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
   async *scan(call) {
-    const loginsByUid = new Map<string, { readonly role: string; readonly aliasName: string }>();
+    const rolesByUid = new Map<string, AppRole>();
     for await (const key of scanKeys(call.state, rolePrefix)) {
       const role = appRoles.findByKey(call.state, key);
-      if (role !== undefined) loginsByUid.set(role.uid, { role: role.name, aliasName: role.roleId });
+      if (role !== undefined) rolesByUid.set(role.uid, role);
     }
     for await (const key of scanKeys(call.state, allSecretIdsPrefix)) {
       const issued = readSecretId(call.state, key);
-      const login = loginsByUid.get(issued?.uid ?? '');
-      if (issued === undefined || login === undefined || !isSecretIdLive(call, issued)) continue;
+      const role = rolesByUid.get(issued?.uid ?? '');
+      if (issued === undefined || role === undefined || !isSecretIdLive(call, issued)) continue;
       const { accessor: id, expiresMs } = issued;
+      const login = { role: role.name, aliasName: findAliasName(role, issued.metadata) ?? role.roleId };
       const links = getSecretIdLinks(call.mount, issued);
       yield { kind: 'secret-id', key, id, path: `role/${login.role}`, name: login.role, expiresMs, links, login };
     }

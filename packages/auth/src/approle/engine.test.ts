@@ -34,6 +34,47 @@ async function generateSecretId(
 
 const invalidCredentials = 'invalid-input: invalid role or secret ID';
 
+describe('alias_from_metadata', () => {
+  const logInAs = async (mount: TestMount, host: string) => {
+    const { id } = await generateSecretId(mount, { metadata: { host } });
+    return await mount.logIn('login', { role_id: 'web-id', secret_id: id });
+  };
+
+  it('gives each value an alias within the role', async () => {
+    const mount = await createMount({ alias_from_metadata: 'host' });
+    expect((await logInAs(mount, 'a.example')).alias).toMatchObject({ name: 'web/a.example', isCaseSensitive: true });
+    for (const metadata of [{}, { host: '' }, { host: '../db/a' }])
+      expect(await captureError(generateSecretId(mount, { metadata }))).toContain('metadata must set "host"');
+  });
+
+  it('refuses an earlier secret ID that lacks the value', async () => {
+    const mount = await createMount();
+    const { id } = await generateSecretId(mount);
+    await mount.write('role/web', { alias_from_metadata: 'host' });
+    expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toContain('denied');
+  });
+
+  it.each(['web/a', 'WEB/A'])('keeps a role with the ID %s from the entities of another', async (roleId) => {
+    const mount = await createMount({ alias_from_metadata: 'host' });
+    await mount.write('role/other', { role_id: roleId });
+    await mount.write('role/other/custom-secret-id', { secret_id: 'mine' });
+    expect(await captureError(mount.logIn('login', { role_id: roleId, secret_id: 'mine' }))).toContain('denied');
+  });
+
+  it('keeps a value from selecting the entity of a role ID', async () => {
+    const mount = await createMount({ alias_from_metadata: 'host' });
+    await mount.write('role/other', { role_id: 'web/a' });
+    expect(await captureError(logInAs(mount, 'a'))).toContain('denied');
+  });
+
+  it('needs a finished upgrade and a secret ID', async () => {
+    const role = { alias_from_metadata: 'host' };
+    expect(await captureError(createMount(role, { factVersion: 7 }))).toContain('lockstep upgrade finish');
+    const unbound = { ...role, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
+    expect(await captureError(createMount(unbound))).toContain('needs bind_secret_id');
+  });
+});
+
 describe('AppRole login', () => {
   it('ignores whitespace around the role ID and secret ID, as OpenBao does', async () => {
     const mount = await createMount();

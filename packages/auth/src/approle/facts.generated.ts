@@ -29,6 +29,8 @@ export interface AppRole {
   readonly legacyFieldNames: readonly string[];
   /** The key with which the source Vault hashed the role's imported secret IDs. Empty if none was imported. */
   readonly importedHmacKey: string;
+  /** The key of the secret ID metadata that names the alias, or empty for the role ID. Requires fact version 8. */
+  readonly aliasFromMetadata: string;
 }
 export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   name: wire.text(1),
@@ -43,6 +45,7 @@ export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   tokenSettings: wire.embed(10, storedTokenSettingsCodec),
   legacyFieldNames: wire.repeatedText(11),
   importedHmacKey: wire.text(12),
+  aliasFromMetadata: wire.text(13),
 });
 
 /** Deletes a role. Its secret IDs become invalid immediately and are then deleted in batches. */

@@ -3,6 +3,7 @@ import { isSubnet } from '@lockstep/net/cidr';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { handOverLinks } from '@lockstep/contract/provenance';
+import { describeAliasRule, findAliasName } from './alias-name.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
 import { findSecretId, isSecretIdLive } from './find-secret-id.ts';
@@ -22,6 +23,7 @@ export function issueSecretId(
   const role = requireRole(call.state, fields.role_name);
   if (!role.needsSecretId) throw new LockstepError('invalid-input', 'bind_secret_id is not set on the role');
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
+  if (findAliasName(role, fields.metadata) === undefined) throw fieldError('metadata', describeAliasRule(role));
   const salt = call.state.get(saltStorageKey);
   if (salt === undefined) throw new LockstepError('internal', 'the mount has roles but no salt');
 

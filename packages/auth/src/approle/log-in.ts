@@ -13,6 +13,7 @@ import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { findAliasName, requireOwnAlias } from './alias-name.ts';
 import { getSecretIdLinks } from './credential-store.ts';
 
 /**
@@ -50,6 +51,7 @@ export function logIn(
   if (isOutside(issued?.boundCidrs ?? [])) throw refuse("the client address is outside the secret ID's cidr_list");
   if (issued !== undefined && mayHaveLostUses(call, issued))
     throw refuse('the secret ID has a use limit and predates a restore or recovery');
+  requireOwnAlias(call.state, { role, salt }, issued?.metadata ?? []);
   const grant = buildGrant(role, {
     roleName: role.name,
     uid: role.uid,
@@ -118,8 +120,13 @@ function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
     ...login.metadata.map(({ key, value }) => [key, value]),
     ['role_name', role.name],
   ]);
+  const name = findAliasName(role, login.metadata);
   return {
-    alias: { name: role.roleId, metadata },
+    // Only a renewal can lack the name, after a change of the role.
+    alias:
+      name === undefined
+        ? undefined
+        : { name, metadata, ...(role.aliasFromMetadata === '' ? {} : { isCaseSensitive: true }) },
     groups: [],
     // As in OpenBao, allow a login from an address outside the token's bound CIDRs. One host can then obtain a token
     // for another host.

@@ -31,6 +31,8 @@ export function readRoleSettings(
 
 function formatRole(role: AppRole): JsonObject {
   return {
+    // Vault has no such field.
+    ...(role.aliasFromMetadata === '' ? {} : { alias_from_metadata: role.aliasFromMetadata }),
     bind_secret_id: role.needsSecretId,
     local_secret_ids: role.hasLocalSecretIds,
     secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),

@@ -9,7 +9,7 @@ import {
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { aliasField, trimmedField } from '@lockstep/contract/canonical';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
-import { roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';
+import { metadataKeyLengthMax, roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';
 
 /** Writable fields of a role, excluding its name. Omitted fields keep their values. */
 export const roleFields = {
@@ -36,6 +36,11 @@ export const roleFields = {
     max: secretIdUsesMax,
   }),
   secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
+  alias_from_metadata: textField({
+    description:
+      "Key of the secret ID metadata whose value selects the login's entity, through the alias ROLE/VALUE. By default, all logins share the role ID's entity",
+    max: metadataKeyLengthMax,
+  }),
   local_secret_ids: booleanField({
     immutable: 'always',
     description:

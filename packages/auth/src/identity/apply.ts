@@ -29,6 +29,7 @@ import {
   oidcKeyCodec,
   oidcRoleCodec,
 } from './facts.generated.ts';
+import { applyHostFact } from './hosts/apply.ts';
 import { applyMfaFact } from './mfa/apply.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 
@@ -71,6 +72,10 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact): Jso
     case 'oidcConfigStored':
       state.put(oidcConfigStorageKey, oidcConfigCodec.encode(fact));
       return undefined;
+    case 'hostStored':
+    case 'hostReported':
+    case 'hostRemoved':
+      return applyHostFact(state, fact);
     default:
       return applyMfaFact(state, fact);
   }

@@ -400,6 +400,64 @@ export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
   role: wire.text(14),
 });
 
+/** A machine that was invited to a host group. Used both in the log and in the state. */
+export interface StoredHost {
+  readonly name: string;
+  readonly group: string;
+  /** The entity that the invitation created. */
+  readonly entityId: string;
+  /** The ID and accessor of the AppRole mount, the unique ID of the group's role, and the accessor of the host's secret ID. */
+  readonly mount: string;
+  readonly mountAccessor: string;
+  readonly roleUid: string;
+  readonly secretIdAccessor: string;
+  /** The secret ID's links. The last one is its own. */
+  readonly links: readonly Link[];
+  /** Time at which the host is removed unless it has reported, or 0 once it has. */
+  readonly expiresMs: number;
+  /** Time of the last stored report, or 0. */
+  readonly contactMs: number;
+  /** The theoretical arrival time of the generic cell rate algorithm (ITU-T I.371), which limits the stored reports. */
+  readonly nextReportMs: number;
+  readonly aliasName: string;
+}
+export const storedHostCodec: wire.MessageCodec<StoredHost> = wire.message({
+  name: wire.text(1),
+  group: wire.text(2),
+  entityId: wire.text(3),
+  mount: wire.text(4),
+  mountAccessor: wire.text(5),
+  roleUid: wire.text(6),
+  secretIdAccessor: wire.text(7),
+  links: wire.repeatedEmbed(8, linkCodec),
+  expiresMs: wire.uint(9),
+  contactMs: wire.uint(10),
+  nextReportMs: wire.uint(11),
+  aliasName: wire.text(12),
+});
+
+/** Records a host's contact. The first one completes its enrollment. */
+export interface HostReported {
+  readonly name: string;
+  readonly contactMs: number;
+  readonly nextReportMs: number;
+  /** The `HostReport` in JSON, or empty if it has not changed. */
+  readonly reportJson: string;
+}
+export const hostReportedCodec: wire.MessageCodec<HostReported> = wire.message({
+  name: wire.text(1),
+  contactMs: wire.uint(2),
+  nextReportMs: wire.uint(3),
+  reportJson: wire.text(4),
+});
+
+export interface HostRemoved {
+  readonly name: string;
+}
+export const hostRemovedCodec: wire.MessageCodec<HostRemoved> = wire.message({
+  name: wire.text(1),
+});
+
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
   | ({ readonly type: 'entityRemoved' } & Removed)
@@ -425,7 +483,11 @@ export type IdentityFact =
   | ({ readonly type: 'mfaCodeRejected' } & MfaCodeRejected)
   | ({ readonly type: 'pendingLoginStored' } & PendingLogin)
   | ({ readonly type: 'pendingLoginCompleted' } & Removed)
-  | ({ readonly type: 'pendingLoginRemoved' } & Removed);
+  | ({ readonly type: 'pendingLoginRemoved' } & Removed)
+  /** The remaining facts require fact version 8. */
+  | ({ readonly type: 'hostStored' } & StoredHost)
+  | ({ readonly type: 'hostReported' } & HostReported)
+  | ({ readonly type: 'hostRemoved' } & HostRemoved);
 export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
@@ -451,6 +513,9 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   pendingLoginStored: [22, pendingLoginCodec],
   pendingLoginCompleted: [23, removedCodec],
   pendingLoginRemoved: [24, removedCodec],
+  hostStored: [25, storedHostCodec],
+  hostReported: [26, hostReportedCodec],
+  hostRemoved: [27, hostRemovedCodec],
 });
 
 /** State record of the groups that a member belongs to directly. */

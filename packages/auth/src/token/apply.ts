@@ -28,6 +28,7 @@ import {
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { applyContainmentFact } from './containment/apply.ts';
+import { applyRetirementFact } from './containment/retirements.ts';
 
 /**
  * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
@@ -66,6 +67,10 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
     case 'containmentItemsStored':
     case 'containmentPurged':
       return applyContainmentFact(state, fact, at);
+    case 'principalRetired':
+    case 'retirementsScanned':
+    case 'retirementsExpired':
+      return applyRetirementFact(state, fact);
     default:
       return fact satisfies never;
   }

@@ -355,6 +355,40 @@ export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = wire
   itemIds: wire.repeatedText(2),
 });
 
+/** Blocks a principal that is no longer in use, and has its credentials revoked. Earlier handovers are spared. */
+export interface PrincipalRetired {
+  /** A `Link.principal` that is never used again. */
+  readonly principal: string;
+  /** ID of the top-level namespace whose limit applies. */
+  readonly tenant: string;
+  /** Log times of the retirement, and of the deletion of its block. */
+  readonly retiredMs: number;
+  readonly expiresMs: number;
+}
+export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = wire.message({
+  principal: wire.text(1),
+  tenant: wire.text(2),
+  retiredMs: wire.uint(3),
+  expiresMs: wire.uint(4),
+});
+
+/** Records that a scan found nothing to revoke for these retired principals. */
+export interface RetirementsScanned {
+  readonly principals: readonly string[];
+}
+export const retirementsScannedCodec: wire.MessageCodec<RetirementsScanned> = wire.message({
+  principals: wire.repeatedText(1),
+});
+
+/** Deletes the blocks of retired principals. */
+export interface RetirementsExpired {
+  /** Keys of the expiry index. */
+  readonly keys: readonly string[];
+}
+export const retirementsExpiredCodec: wire.MessageCodec<RetirementsExpired> = wire.message({
+  keys: wire.repeatedText(1),
+});
+
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
@@ -370,7 +404,11 @@ export type TokenFact =
   | ({ readonly type: 'containmentReleased' } & ContainmentReleased)
   | ({ readonly type: 'containmentScanned' } & ContainmentScan)
   | ({ readonly type: 'containmentItemsStored' } & ContainmentItemsStored)
-  | ({ readonly type: 'containmentPurged' } & ContainmentPurged);
+  | ({ readonly type: 'containmentPurged' } & ContainmentPurged)
+  /** The remaining facts require fact version 8. */
+  | ({ readonly type: 'principalRetired' } & PrincipalRetired)
+  | ({ readonly type: 'retirementsScanned' } & RetirementsScanned)
+  | ({ readonly type: 'retirementsExpired' } & RetirementsExpired);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -387,6 +425,9 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   containmentScanned: [13, containmentScanCodec],
   containmentItemsStored: [14, containmentItemsStoredCodec],
   containmentPurged: [15, containmentPurgedCodec],
+  principalRetired: [16, principalRetiredCodec],
+  retirementsScanned: [17, retirementsScannedCodec],
+  retirementsExpired: [18, retirementsExpiredCodec],
 });
 
 export interface TokenRecord {

@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8';
 import { type AgentSettings, readAgentConfig, readAgentSettings } from '@lockstep/agent/config/agent-config';
 import type { AgentEnvironment } from '@lockstep/agent/daemon/agent';
 import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
-import { readAgentStatus } from '@lockstep/agent/daemon/read-status';
-import type { ItemStatus } from '@lockstep/agent/workload/options';
+import { isAgentReady, readAgentStatus } from '@lockstep/agent/daemon/read-status';
+import type { ItemStatus, WorkloadStatus } from '@lockstep/agent/workload/options';
 import type { JsonObject } from '@lockstep/client/client';
 import { shuffleAddresses } from '@lockstep/client/address-selector';
 import { RequestError } from '@lockstep/client/request-error';
@@ -16,6 +16,7 @@ import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } f
 import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { readVersion } from '../version.ts';
 
 interface AgentOptions extends GlobalOptions {
   readonly config: string;
@@ -29,12 +30,14 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     'show each file, its version and the last error; exit with 2 unless the workloads are ready',
     ['lockstep agent status', 'lockstep agent status -wait=60s orders'],
   )
-    .argument('[workloads...]', 'the workloads to show (default: all)')
+    .argument('[workloads...]', 'the workloads or services to show (default: all)')
     .option('--wait <duration>', 'first wait this long for the workloads to be ready')
     .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
   const validate = command('validate', 'check the configuration, without contacting the cluster', []).action(
     withOptions(async ({ config }) => {
-      terminal.print(`${config} is valid. Workloads: ${readAgentConfig(config).workloads.length}.\n`);
+      const { workloads, services } = readAgentConfig(config);
+      terminal.print(`${config} is valid. Workloads: ${workloads.length}. Services: ${services.length}.\n`);
+      for (const { name, note } of services) if (note !== undefined) terminal.print(`${name}: ${note}.\n`);
     }),
   );
   const revoke = command(
@@ -54,9 +57,26 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
   ])
     .option('--config <file>', 'the configuration; SIGHUP reads it again', '/etc/lockstep/agent.yaml')
     .action(withOptions((options) => runAgent(terminal, options)))
+    .addCommand(buildEnrollCommand(terminal))
     .addCommand(status)
     .addCommand(validate)
     .addCommand(revoke);
+}
+
+function buildEnrollCommand(terminal: Terminal): Command {
+  return command('enroll', "write this machine's login and CA, with the token of lockstep host invite", [
+    'lockstep agent enroll -service orders',
+    'lockstep agent enroll -config agent.yaml @token.txt',
+  ])
+    .argument('[token]', 'the token, or @FILE (default: read it from stdin)')
+    .option(
+      '--service <name>',
+      'add this service to the configuration; repeatable',
+      (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
+    )
+    .action(
+      withOptions(async (options, [source]) => (await import('../hosts/enroll.ts')).enroll(terminal, options, source)),
+    );
 }
 
 /** Passes an action its options and arguments, and converts its failure to an exit code. */
@@ -127,6 +147,7 @@ export function buildEnvironment(
     },
     // systemd sets this variable for `StateDirectory=`, which survives a reboot.
     epochDirectories: terminal.environment['STATE_DIRECTORY']?.split(':', 1) ?? [],
+    version: readVersion(),
     now: Date.now,
     log: (level, message, fields) =>
       terminal.printError(`${JSON.stringify({ time: new Date().toISOString(), level, ...fields, message })}\n`),
@@ -143,9 +164,9 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
     throw createLocalError(`no agent is running in ${directory}`, 'Start it with: lockstep agent');
   const unknown = names.find((name) => !status.workloads.some((workload) => workload.name === name));
   if (unknown !== undefined)
-    throw createLocalError(`the agent has no workload "${unknown}"`, 'If it is new, reload the agent.');
+    throw createLocalError(`the agent has no workload or service "${unknown}"`, 'If it is new, reload the agent.');
   terminal.print(format === 'json' ? formatJson(toJson(status)) : formatStatus(status));
-  return status.workloads.every(({ isReady }) => isReady) ? 0 : remoteErrorExitCode;
+  return isAgentReady(status) ? 0 : remoteErrorExitCode;
 }
 
 function toJson({ items, workloads }: AgentStatus): JsonObject {
@@ -162,6 +183,7 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
       directory: one.directory,
       ready: one.isReady,
       spiffe_id: one.spiffeId ?? null,
+      service: one.service === undefined ? null : { version: one.service.version, note: one.service.note ?? null },
       files: one.files.map(({ name, state, version, expiresMs }) => ({
         name,
         state,
@@ -196,7 +218,21 @@ function formatStatus({ items, workloads }: AgentStatus): string {
     formatMultiColumnTable(['Workload', 'Ready', 'SPIFFE ID'], summary),
     formatMultiColumnTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
     formatMultiColumnTable(['Workload', 'Item', 'Expires', 'Last error'], details),
+    ...workloads.flatMap(describeService),
   ].join('\n');
+}
+
+function describeService({ service, items }: WorkloadStatus): readonly string[] {
+  if (service === undefined) return [];
+  const { name, version, note } = service;
+  const lines = [
+    version === 0 ? 'no definition is in use' : `version ${version} of the definition is in use`,
+    ...(note === undefined ? [] : [note]),
+    ...(items.some(({ error }) => error !== undefined)
+      ? [`to find the cause of an error, run lockstep service check ${name}`]
+      : []),
+  ];
+  return [lines.map((line) => `${name}: ${line}\n`).join('')];
 }
 
 const formatTime = (ms: number | undefined): string | undefined =>

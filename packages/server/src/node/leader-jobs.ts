@@ -7,6 +7,7 @@ import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.t
 import { toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeContext } from './node-context.ts';
 import { maintainClusterTime } from '../features/time/maintain-time.ts';
+import { RetirementScanner } from '../features/containment/retirement-scanner.ts';
 import { ContainmentScanner } from '../features/containment/scanner.ts';
 
 /** Starts the leader's background work: removing expired records and running scheduled jobs. */
@@ -60,14 +61,19 @@ function startContainmentScans(
 ): void {
   const stopping = new AbortController();
   const scanner = new ContainmentScanner({ host, flushMembers, signal: stopping.signal });
-  const timer = new ExpirySweeper({
-    shouldRun,
-    sweep: async () => ({ keys: 1, isMore: await scanner.run() }),
-    onStall: (error) => log.warn('containment-scan-failed', toErrorLogFields(error)),
-    onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
-  });
-  opened.defer(() => {
+  const retirements = new RetirementScanner(host, stopping.signal);
+  // Each has its own timer, so that a containment never waits for a scan of retirements.
+  const timers = [() => scanner.run(), () => retirements.run().then(() => false)].map(
+    (run) =>
+      new ExpirySweeper({
+        shouldRun,
+        sweep: async () => ({ keys: 1, isMore: await run() }),
+        onStall: (error) => log.warn('containment-scan-failed', toErrorLogFields(error)),
+        onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
+      }),
+  );
+  opened.defer(async () => {
     stopping.abort();
-    return timer.close();
+    await Promise.all(timers.map((timer) => timer.close()));
   });
 }

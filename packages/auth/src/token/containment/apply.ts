@@ -87,7 +87,12 @@ function store(state: WritableState, containment: Containment): void {
   setBlocks(state, containment, [toBlock(containment)]);
 }
 
-function setBlocks(state: WritableState, { key, principals }: Containment, own: readonly Block[]): void {
+/** Replaces the blocks with `key` of each principal. */
+export function setBlocks(
+  state: WritableState,
+  { key, principals }: Pick<Containment, 'key' | 'principals'>,
+  own: readonly Block[],
+): void {
   for (const principal of principals) {
     const blocks = [...readBlocks(state, principal).filter((block) => block.key !== key), ...own];
     if (blocks.length === 0) state.delete(blocksPrefix + principal);
@@ -103,20 +108,21 @@ function setItem(
 ): void {
   const storageKey = itemsPrefix(key) + id;
   const change = Number(item !== undefined) - Number(state.get(storageKey) !== undefined);
-  for (const owner of [tenant, '*']) add(state, `items/${owner}`, change);
+  for (const owner of [tenant, '*']) addToCounter(state, `items/${owner}`, change);
   if (item === undefined) state.delete(storageKey);
   else state.put(storageKey, containmentItemCodec.encode(item));
 }
 
 function count(state: WritableState, containment: Containment, sign: 1 | -1): void {
   const current = readContainmentState(state, containment);
-  add(state, current, sign);
-  for (const owner of [containment.tenant, '*']) add(state, `blocks/${owner}`, sign * containment.principals.length);
+  addToCounter(state, current, sign);
+  for (const owner of [containment.tenant, '*'])
+    addToCounter(state, `blocks/${owner}`, sign * containment.principals.length);
   if (current === 'ending' && sign === 1) state.put(endingIndexPrefix + containment.key, emptyValue);
   else state.delete(endingIndexPrefix + containment.key);
 }
 
-function add(state: WritableState, counter: ContainmentCounter, change: number): void {
+export function addToCounter(state: WritableState, counter: ContainmentCounter, change: number): void {
   const value = readContainmentCounter(state, counter) + change;
   if (value === 0) state.delete(counterKey(counter));
   else state.put(counterKey(counter), encodeCounter(value));

@@ -24,8 +24,8 @@ export const itemsPrefix = (key: string): string => `containment-item/${key}/`;
 export const containmentStates = ['ending', 'contained', 'released'] as const;
 export type ContainmentState = (typeof containmentStates)[number];
 
-/** Containments by state, or the blocks or items of one top-level namespace or of all (`*`). */
-export type ContainmentCounter = ContainmentState | `${'blocks' | 'items'}/${string}`;
+/** Containments by state, or the blocks, items or retirements of one top-level namespace or of all (`*`). */
+export type ContainmentCounter = ContainmentState | `${'blocks' | 'items' | 'retirements'}/${string}`;
 
 export const counterKey = (counter: ContainmentCounter): string => `containment-count/${counter}`;
 

@@ -1,6 +1,7 @@
 // Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
 import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
+import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
@@ -61,6 +62,7 @@ export const unstoredCredentialHint =
 
 const spellings = [
   'entity',
+  'host',
   'login',
   'spiffe-id',
   'token',
@@ -130,6 +132,12 @@ const finders: Record<Spelling, (search: Search) => readonly Match[] | Promise<r
   entity: (search) => {
     const state = getScanState(search.host, search.scope.mounts.identity);
     return matchEntity(search, readEntity(state, search.text) ?? findEntityByName(state, search.text));
+  },
+  host: (search) => {
+    const { host, scope, text } = search;
+    const state = getScanState(host, scope.mounts.identity);
+    const stored = readHost(state, text);
+    return matchEntity(search, stored && readEntity(state, findHostEntityId(state, stored)));
   },
   login: (search) =>
     listLoginNames(search).flatMap(({ mount, name }) => matchEntity(search, findAliasOwner(search, mount, name))),

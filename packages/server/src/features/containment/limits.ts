@@ -1,11 +1,15 @@
 /**
- * Maximum blocks and items of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
- * namespace. A restore's log entry must hold all blocks, and items are outside the storage quotas.
+ * Maximum blocks, items and retirements of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
+ * namespace. A restore's log entry must hold all blocks, and items are outside the storage quotas. A retirement lasts
+ * 32 days, so a cluster can replace 15,000 hosts a day.
  */
 export const containmentLimits = {
   blocks: { cluster: 20_000, tenant: 2_000 },
   items: { cluster: 1_000_000, tenant: 50_000 },
+  retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
+/** Maximum retired principals that one scan serves. */
+export const retirementsPerScanMax = 10_000;
 /** Maximum items that one scan lists for a containment. Each status request reads all of them. */
 export const itemsPerContainmentMax = 10_000;
 /** Maximum items that the leader keeps in memory during a restore. */

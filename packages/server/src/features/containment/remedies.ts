@@ -1,6 +1,7 @@
 // The steps that follow a containment.
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { containmentPrefix, parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
+import { isRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   type Containment,
   type ContainmentItem,
@@ -130,7 +131,7 @@ export async function release(host: Host, call: Call, containment: Containment):
   const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
-    .filter((block) => block.key !== key && block.releasedMs === 0)
+    .filter((block) => block.key !== key && block.releasedMs === 0 && !isRetirement(block))
     .map((block) => `The containment ${parseContainmentKey(block.key).id} still blocks this principal.`);
   return {
     facts: [{ type: 'containmentReleased', ...released }],

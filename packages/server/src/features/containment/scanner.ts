@@ -6,15 +6,13 @@ import {
   readItem,
   readScan,
 } from '@lockstep/auth/token/containment/records';
-import { type ContainmentScan, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { buildEventFacts } from '../../apply/event-facts.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { rootScope, type Scope } from '../../request/scope.ts';
@@ -25,6 +23,7 @@ import { type CarryoverHost, listUnwrittenContainments, writeContainmentsBack } 
 import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
+import { buildRevocations } from './revocations.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
 
@@ -131,31 +130,9 @@ export class ContainmentScanner {
     return { unlinked, hasRevoked };
   }
 
-  /** Only marks leases. The scheduler revokes them, and shares its capacity between tenants. */
-  async #revoke({ now, signal }: ItemSearch['call'], batch: readonly Credential[]): Promise<void> {
+  async #revoke(call: ItemSearch['call'], batch: readonly Credential[]): Promise<void> {
     const { host } = this.#options;
-    const { factVersion } = host;
-    const facts: FactRecord[] = [];
-    for (const one of batch) {
-      if (one.kind === 'token') {
-        const fact = tokenFacts.encode({ type: 'tokenRevoked', id: one.token.id, orphansChildren: false });
-        facts.push({ mount: clusterMounts.token, factVersion, fact });
-      } else if (one.kind === 'lease') {
-        const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [one.lease.id] });
-        facts.push({ mount: one.scope.mounts.lease, factVersion, fact });
-      }
-    }
-    for (const [{ view, store }, group] of Map.groupBy(
-      batch.filter((one) => 'stored' in one),
-      ({ mount }) => mount,
-    )) {
-      const decision = await store.revoke(
-        host.createInternalCall(view, now, signal),
-        group.map(({ stored }) => stored.key),
-      );
-      facts.push(...(decision.facts ?? []).map((fact) => ({ mount: view.id, factVersion, fact })));
-      facts.push(...buildEventFacts(view, decision.events, factVersion));
-    }
+    const facts = await buildRevocations(host, call, batch);
     // A tenant that disables a mount must not end the scan for the others. The next scan finds these credentials again.
     await this.#record(facts).catch((error: unknown) => {
       if (!(error instanceof LockstepError) || error.code !== 'contended') throw error;

@@ -7,6 +7,7 @@ import {
   readContainmentCounter,
   readItem,
 } from '@lockstep/auth/token/containment/records';
+import type { RetirementFact } from '@lockstep/auth/token/containment/retirements';
 import { type Containment, type ContainmentItem, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -21,7 +22,7 @@ import { containmentLimits } from './limits.ts';
 /** Returns the token store, without tracking its reads. */
 export const getStore = (host: Pick<StateReader, 'state'>): ReadableState => getScanState(host, clusterMounts.token);
 
-export function toFactRecord({ factVersion }: StateReader, fact: ContainmentFact): FactRecord {
+export function toFactRecord({ factVersion }: StateReader, fact: ContainmentFact | RetirementFact): FactRecord {
   return { mount: clusterMounts.token, factVersion, fact: tokenFacts.encode(fact) };
 }
 
@@ -51,7 +52,7 @@ export async function listItems(host: StateReader, { key }: Containment): Promis
   return items;
 }
 
-/** Returns how many more blocks or items a top-level namespace may store. Concurrent requests can exceed it slightly. */
+/** Returns how many more blocks, items or retirements a top-level namespace may store. Concurrent requests can exceed it slightly. */
 export function countRoom(host: StateReader, resource: keyof typeof containmentLimits, tenant: string): number {
   const limits = containmentLimits[resource];
   const read = (owner: string): number => readContainmentCounter(getStore(host), `${resource}/${owner}`);

@@ -75,7 +75,7 @@ const reviewedReads = /^(?:sys\/storage\/raft\/snapshot$|(?!(?:sys|auth|cubbyhol
 /** The writes that need no review, as `ENGINE:PATH`. They change nothing, or the scan revokes their result. */
 const harmlessWrites: readonly RegExp[] = [
   /^:(?:cubbyhole\/|auth\/token\/(?:create|lookup|renew|revoke-self))/,
-  /^:sys\/(?:wrapping\/|tools\/|capabilities|console\/session$|(?:leases\/)?(?:renew|lookup)|access\/|containment\/status$)/,
+  /^:sys\/(?:wrapping\/|tools\/|capabilities|console\/session$|(?:leases\/)?(?:renew|lookup)|access\/|containment\/status$|hosts\/self$)/,
   /^identity:(?:lookup\/|oidc\/introspect$)/,
   /^approle:role\/[^/]+\/(?:(?:custom-)?secret-id|[^/]+\/lookup)$/,
   /^pki:(?:(?:issuer\/[^/]+\/)?sign-verbatim|trust-bundle\/report|(?:.*\/)?acme\/new-eab)$/,

@@ -6,7 +6,7 @@ import { createHmac } from 'node:crypto';
 import { type IssuedToken, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { isTokenAlive, type Token } from '@lockstep/auth/token/lookup';
 import { readSalt } from '@lockstep/auth/token/token-id';
-import type { Reply } from '@lockstep/contract/engine';
+import type { Call, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
@@ -28,6 +28,9 @@ const slotsOwner = 'public-wrapping';
 export function isPublicWrappingToken(token: Token | undefined): boolean {
   return token?.displayName === displayName && token.loginMount === '';
 }
+
+/** The parts of a request on which its wrapping token depends. */
+export type WrappedRequest = Pick<AdmittedRequest, 'call' | 'scope' | 'token'> & Pick<Call, 'caller'>;
 
 /** Reports whether a request comes from a client that has proven nothing. */
 export function isUnauthenticated({ token }: Pick<AdmittedRequest, 'token'>): boolean {
@@ -55,7 +58,7 @@ export function getPublicWrappingOrigin({ meta }: Token): NamespaceId {
  */
 export function occupyPublicWrappingSlot(
   host: StateReader,
-  admitted: AdmittedRequest,
+  admitted: WrappedRequest,
   { tokenId, reply }: { readonly tokenId: string; readonly reply: Reply },
 ): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } {
   const { factVersion } = admitted.call;
@@ -84,7 +87,7 @@ export function occupyPublicWrappingSlot(
  */
 export function findFreePublicWrappingSlot(
   host: StateReader,
-  admitted: AdmittedRequest,
+  admitted: WrappedRequest,
   reply: Reply = {},
 ): { readonly path: string; readonly previousId: string } {
   const { now, random } = admitted.call;
@@ -107,7 +110,7 @@ export function findFreePublicWrappingSlot(
  * Returns the slots that a client may occupy. Clients with a token or a first factor have a separate pool, which an
  * anonymous flood cannot fill. A tenant can create any number of tokens and users, so it is one client in that pool.
  */
-function listClientSlots(host: StateReader, admitted: AdmittedRequest, reply: Reply): readonly string[] {
+function listClientSlots(host: StateReader, admitted: WrappedRequest, reply: Reply): readonly string[] {
   const { scope, token, call } = admitted;
   const isAnonymous = isUnauthenticated(admitted) && reply.auth === undefined;
   const tenant = getTenantId(scope);

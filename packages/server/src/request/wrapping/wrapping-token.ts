@@ -28,6 +28,7 @@ import {
   getPublicWrappingFields,
   isPublicWrappingToken,
   occupyPublicWrappingSlot,
+  type WrappedRequest,
 } from './public-wrapping.ts';
 import { rootScope } from '../scope.ts';
 
@@ -44,7 +45,7 @@ export interface WrappingTokenFacts {
  */
 export function buildWrappingToken(
   host: StateReader,
-  admitted: AdmittedRequest,
+  admitted: WrappedRequest,
   reply: Reply,
   { path, isPublic, ttlSeconds: requestedSeconds, links }: WrappingTerms,
 ): WrappingTokenFacts {
@@ -91,7 +92,7 @@ export function buildWrappingToken(
  */
 function inheritLinks(
   host: StateReader,
-  { caller, scope }: AdmittedRequest,
+  { caller, scope }: WrappedRequest,
   { auth }: Reply,
   replaced: readonly Link[] | undefined,
 ): readonly Link[] {

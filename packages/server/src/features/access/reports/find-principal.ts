@@ -1,4 +1,5 @@
 // Finds the subject of a principal report. The name may be a token, so no error repeats it.
+import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import type { Group } from '@lockstep/auth/identity/facts.generated';
 import {
   findAliasByName,
@@ -13,7 +14,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { hasPolicy } from '@lockstep/policy/read-policy';
+import { getServiceRoleName, namePattern } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { readServiceRecord } from '../../../apply/services/records.ts';
 import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { findGrant, type Grant } from '../grants.ts';
@@ -112,6 +115,7 @@ async function findByName(context: ReportContext, scope: Scope, name: string): P
   await context.pace();
   const state = context.host.state(scope.mounts.identity);
   const match = createMatchers(context, scope);
+  const enrolled = readHost(state, name);
   const isSpiffeId = name.startsWith('spiffe://');
   const aliases = readMountTable(context.host.state(scope.mounts.system))
     .mounts.flatMap(
@@ -123,11 +127,21 @@ async function findByName(context: ReportContext, scope: Scope, name: string): P
   );
   return [
     match.entity((readEntity(state, name) ?? findEntityByName(state, name))?.id),
+    match.entity(enrolled && findHostEntityId(state, enrolled), 'host name'),
     ...aliases.map(({ ownerId }) => match.entity(ownerId, isSpiffeId ? 'SPIFFE ID' : 'login name')),
     match.group(readGroup(state, name) ?? findGroupByName(state, name)),
-    ...roles.map(match.role),
+    ...roles.map((role) => match.role(role)),
+    match.role(await findServiceRole(context, scope, name), 'service name'),
     match.policy(name.toLowerCase()),
   ].filter((found) => found !== undefined);
+}
+
+/** A service's login role has all of its callers and credentials, wherever the service runs. */
+async function findServiceRole(context: ReportContext, scope: Scope, name: string): Promise<Grant | undefined> {
+  const service = namePattern.test(name)
+    ? readServiceRecord(context.host.state(scope.mounts.service), name)
+    : undefined;
+  return service && (await readRoles(context, scope)).byLogin.get(`${service.loginMount}/${getServiceRoleName(name)}`);
 }
 
 /** Leads from a credential to its holder, unless `kind` asks for the credential itself. */
@@ -171,7 +185,8 @@ function createMatchers(context: ReportContext, scope: Scope) {
     entity: (id = '', matchedBy?: string) =>
       build({ kind: 'entity', id }, referToEntity(context, scope, id), matchedBy),
     group: (group?: Group) => group && build({ kind: 'group', group }, referToGroup(context, scope, group)),
-    role: (role?: Grant) => role && build({ kind: 'role', role }, referToRole(context, scope, role)),
+    role: (role?: Grant, matchedBy?: string) =>
+      role && build({ kind: 'role', role }, referToRole(context, scope, role), matchedBy),
     policy: (name: string) =>
       build(
         { kind: 'policy', name },

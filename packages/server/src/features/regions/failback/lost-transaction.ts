@@ -1,3 +1,4 @@
+import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenStorageKey } from '@lockstep/auth/token/keys';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
@@ -70,6 +71,7 @@ function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uin
     const fact = tokenFacts.decode(bytes);
     if (fact.type === 'containmentStarted')
       return isMissing(host, fact) && findContainmentScope(host, fact) !== undefined ? bytes : undefined;
+    if (fact.type === 'principalRetired') return findRetirement(state, fact.principal) ? undefined : bytes;
     return fact.type === 'tokenRevoked' && readTokenRecord(untracked, fact.id) !== undefined ? bytes : undefined;
   }
   if (isLeaseMount(mount)) {

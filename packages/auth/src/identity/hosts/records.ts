@@ -1,0 +1,40 @@
+// The records of enrolled hosts. They are in the identity store, because each host is an entity. The server has the routes.
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
+import { readCounter } from '@lockstep/contract/counter';
+import type { ReadableState } from '@lockstep/contract/state';
+import { type Alias, type StoredHost, storedHostCodec } from '../facts.generated.ts';
+import { findAliasByName } from '../read-identity.ts';
+
+/** Followed by a host's name. The key also identifies the timer of an invitation. */
+export const hostPrefix = 'host/';
+export const hostReportPrefix = 'host-report/';
+
+/** Returns the prefix of the index of a group's host names. */
+export const groupHostsPrefix = (group: string): string => `host-group/${group}/`;
+
+export const groupHostCountKey = (group: string): string => `host-count/${group}`;
+
+export function countGroupHosts(state: Pick<ReadableState, 'get'>, group: string): number {
+  return readCounter(state.get(groupHostCountKey(group)));
+}
+
+export function readHost(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): StoredHost | undefined {
+  return readTimedRecord(state, hostPrefix + name, storedHostCodec.decode, ['expiresMs', 'contactMs', 'nextReportMs']);
+}
+
+export function findHostAlias(
+  state: Pick<ReadableState, 'get'>,
+  { mountAccessor, aliasName }: Pick<StoredHost, 'mountAccessor' | 'aliasName'>,
+): Alias | undefined {
+  return findAliasByName(state, { mountAccessor, name: aliasName, isGroupAlias: false });
+}
+
+/** Returns the ID of a host's entity. After the deletion or merge of the first one, a login uses another. */
+export function findHostEntityId(state: Pick<ReadableState, 'get'>, host: StoredHost): string {
+  return findHostAlias(state, host)?.ownerId ?? host.entityId;
+}
+
+/** Returns a host's last report, or an empty string. */
+export function readHostReportJson(state: Pick<ReadableState, 'get'>, name: string): string {
+  return Buffer.from(state.get(hostReportPrefix + name) ?? []).toString();
+}

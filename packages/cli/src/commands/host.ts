@@ -1,0 +1,153 @@
+import { type Address, parseAddress } from '@lockstep/client/addresses';
+import type { JsonObject } from '@lockstep/client/client';
+import type { EnrolledHost, HostInvitation, HostList } from '@lockstep/contract/service-reports';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import type { Command } from 'commander';
+import type { ApiClient } from '../api.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { type EnrollmentToken, encodeEnrollmentToken } from '../hosts/enrollment-token.ts';
+import { describeTrust } from '../hosts/token-trust.ts';
+import { formatJson, formatPrintable } from '../output.ts';
+import { defaultPort, isSameAddress } from '../token-source.ts';
+
+interface HostOptions {
+  readonly group?: string;
+  readonly hostAddress?: readonly string[];
+}
+
+/** Builds the `lockstep host` command. */
+export function buildHostCommand(connect: SessionFactory): Command {
+  const invite = command('invite', 'print a token with which one machine can enroll, within 15 minutes', [
+    'lockstep host invite -group web web-1',
+    'lockstep host invite -group web web-1 | ssh root@web-1 lockstep agent enroll -service orders',
+  ])
+    .argument('<name>', "the host's name, which is unique in the namespace")
+    .requiredOption('--group <name>', 'the host group; the host can obtain the secrets of all its services')
+    .option(
+      '--host-address <url>',
+      "an address at which the host reaches the cluster; repeatable (default: the members', or that of a load balancer in -address)",
+      (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
+    )
+    .action((name: string, options: HostOptions, cmd: Command) => inviteHost(connect(cmd), name, options));
+  const list = command('list', "show each host's services, agent version and last contact", [
+    'lockstep host list -group web',
+  ])
+    .option('--group <name>', 'show only this host group')
+    .action((options: HostOptions, cmd: Command) => printHosts(connect(cmd), options));
+  const remove = command('remove', "end a host's login and revoke its credentials; for a stolen host, use contain", [
+    'lockstep host remove web-1',
+  ])
+    .argument('<name>', "the host's name")
+    .option('--group <name>', "the host's group; needed only if you may not list hosts")
+    .action((name: string, options: HostOptions, cmd: Command) => removeHost(connect(cmd), name, options));
+  return command('host', 'invite, list and remove the machines that run services', [])
+    .addCommand(invite)
+    .addCommand(list)
+    .addCommand(remove);
+}
+
+async function inviteHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
+  const { api, settings, terminal } = session;
+  if (settings.wrapTtl !== undefined)
+    throw createLocalError('host invite does not support -wrap-ttl', 'Its token is already wrapped.');
+  const given = options.hostAddress?.map(requireAddress);
+  const own = requireAddress(settings.address);
+  const trust = await describeTrust(settings, own);
+  const invitation = decodeReport<HostInvitation>(
+    (await api.call('write', getGroupPath(options, 'invite'), { name })).data,
+  );
+  const token = encodeEnrollmentToken({
+    regions: given === undefined ? selectRegions(invitation, own) : [['', given.map(({ text }) => text)]],
+    namespace: api.namespace.slice(0, -1),
+    trust,
+    wrappingToken: invitation.wrapping_token,
+  });
+  const { group, expire_time } = invitation;
+  if (session.format === 'json') return terminal.print(formatJson({ name, group, token, expire_time }));
+  terminal.print(`${token}\n`);
+  if (terminal.isStdoutTty === true)
+    terminal.printError(
+      `\nOn ${name}, run "lockstep agent enroll" as root and paste this token. It works once, until ${expire_time}.\n`,
+    );
+}
+
+/** Uses the members' addresses, unless this client reaches the cluster through a load balancer. Its own region comes first. */
+function selectRegions({ members }: HostInvitation, own: Address): EnrollmentToken['regions'] {
+  const usable = members.filter(({ address }) => address.startsWith(own.isPlain ? 'http://' : 'https://'));
+  const isLoopback = /^(localhost|127(\.\d+){3}|::1)$/.test(own.host);
+  const near = usable.find(({ address }) => isSameAddress(address, own.text)) ?? (isLoopback ? usable[0] : undefined);
+  if (near === undefined) return [['', [own.text]]];
+  const hasRegions = usable.every(({ region }) => region !== '');
+  const regions = Map.groupBy([...new Set([near, ...usable])], ({ region }) => (hasRegions ? region : ''));
+  return [...regions].map(([region, list]) => [region, list.map(({ address }) => address)]);
+}
+
+async function printHosts({ api, format, terminal }: CommandSession, { group = '' }: HostOptions): Promise<void> {
+  const hosts: EnrolledHost[] = [];
+  let after = '';
+  do {
+    const page = await readHosts(api, { group, after });
+    hosts.push(...page.hosts);
+    after = page.next > after ? page.next : '';
+  } while (after !== '');
+  if (format === 'json') return terminal.print(formatJson(hosts));
+  if (hosts.length === 0)
+    return terminal.printError('No hosts. To add one, run: lockstep host invite -group GROUP NAME\n');
+  const rows = hosts.map((host) => [
+    host.name,
+    host.group,
+    host.state,
+    host.agent_version || '-',
+    host.last_contact_time?.replace(/\.\d+/, '') ?? '-',
+    host.services.map(({ name, ready }) => (ready ? name : `${name} (not ready)`)).join(', ') || '-',
+  ]);
+  const errors = hosts.flatMap(({ name, services }) =>
+    services.filter(({ error }) => error !== '').map((service) => [name, service.name, service.error]),
+  );
+  const formatRows = (headings: readonly string[], all: readonly (readonly string[])[]): string =>
+    formatMultiColumnTable(
+      headings,
+      all.map((row) => row.map(formatPrintable)),
+    );
+  terminal.print(formatRows(['Host', 'Group', 'State', 'Agent', 'Last contact', 'Services'], rows));
+  if (errors.length > 0) terminal.print(`\n${formatRows(['Host', 'Service', 'Last error'], errors)}`);
+}
+
+async function removeHost(
+  { api, format, terminal }: CommandSession,
+  name: string,
+  options: HostOptions,
+): Promise<void> {
+  const group = options.group ?? (await readHosts(api, { name })).hosts.find((host) => host.name === name)?.group;
+  if (group === undefined)
+    throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
+  const { data } = await api.call('write', getGroupPath({ group }, 'remove'), { name });
+  terminal.print(
+    format === 'json'
+      ? formatJson(data)
+      : `Success! Removed ${name}. Its tokens are refused, and its leases and certificates are being revoked.\n`,
+  );
+}
+
+async function readHosts(api: ApiClient, query: JsonObject): Promise<HostList> {
+  return decodeReport<HostList>((await api.forLookup().call('read', 'sys/hosts', query)).data);
+}
+
+function getGroupPath({ group = '' }: HostOptions, action: string): string {
+  if (!/^[^/]+$/.test(group)) throw createLocalError('-group must be the name of a host group');
+  return `sys/hosts/groups/${group}/${action}`;
+}
+
+function requireAddress(text: string): Address {
+  try {
+    return parseAddress(text, defaultPort);
+  } catch (error) {
+    throw error instanceof TypeError ? createLocalError(error.message) : error;
+  }
+}
+
+function decodeReport<T extends JsonObject>(data: JsonObject | undefined): T {
+  if (data === undefined) throw new CliError(remoteErrorExitCode, 'the response has no data');
+  return data as T;
+}

@@ -1,0 +1,102 @@
+// The files that `agent enroll` writes: the configuration, and next to it the secret ID and the CA.
+import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, parse, resolve } from 'node:path';
+import { parseAgentConfig } from '@lockstep/agent/config/agent-config';
+import { parseSettings } from '@lockstep/agent/config/setting';
+import type { HostCredentials } from '@lockstep/contract/service-reports';
+import { type Document, isMap, isScalar, isSeq, parseDocument } from 'yaml';
+import { createLocalError } from '../failure.ts';
+import { getErrorCode, readOptionalFile } from '../user-files.ts';
+import type { EnrollmentToken } from './enrollment-token.ts';
+
+export interface AgentFiles extends Pick<EnrollmentToken, 'regions' | 'namespace'> {
+  readonly configFile: string;
+  readonly caPem: string | undefined;
+  readonly services: readonly string[];
+}
+
+interface PlannedFile {
+  readonly path: string;
+  readonly text: string;
+  readonly mode: number;
+}
+
+const placeholder: HostCredentials = { name: 'host', group: 'group', role_id: 'role', secret_id: 'secret' };
+
+/** Throws if {@link writeAgentFiles} would fail, or the configuration would be invalid. It changes no file. */
+export function requireWritableFiles(files: AgentFiles): void {
+  stageFiles(planFiles(files, placeholder), () => undefined);
+}
+
+export function writeAgentFiles(files: AgentFiles, credentials: HostCredentials): void {
+  stageFiles(planFiles(files, credentials), renameSync);
+}
+
+function planFiles(files: AgentFiles, credentials: HostCredentials): readonly PlannedFile[] {
+  const { configFile, caPem, regions, namespace } = files;
+  const { dir, name } = parse(configFile);
+  const [secretIdFile, caFile] = [`${name}-secret-id`, `${name}-ca.pem`];
+  const before = readOptionalFile(configFile) ?? '';
+  // The bounded parser checks the text. Its own document has lost the aliases, so it cannot be written back.
+  parseSettings(before, configFile);
+  const document = parseDocument(before, { schema: 'failsafe' });
+  if (document.contents !== null && !isMap(document.contents))
+    throw createLocalError(`${configFile} is not a YAML mapping`, 'Correct or delete it. The token is still valid.');
+  const [region, addresses] = regions[0] ?? [];
+  const settings = {
+    host: credentials.name,
+    address: regions.length === 1 ? addresses : Object.fromEntries(regions),
+    region: regions.length === 1 ? undefined : region,
+    ca_cert: caPem === undefined ? undefined : caFile,
+    namespace: namespace || undefined,
+    login: { method: 'approle', role_id: credentials.role_id, secret_id_file: secretIdFile },
+  };
+  for (const [key, value] of Object.entries(settings))
+    if (value === undefined) document.delete(key);
+    else document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
+  for (const service of files.services) addService(document, service);
+  const text = document.toString({ lineWidth: 0 });
+  parseAgentConfig(text, configFile);
+  return [
+    { path: resolve(dir, secretIdFile), text: `${credentials.secret_id}\n`, mode: 0o600 },
+    ...(caPem === undefined ? [] : [{ path: resolve(dir, caFile), text: caPem, mode: 0o644 }]),
+    { path: configFile, text, mode: existsSync(configFile) ? statSync(configFile).mode & 0o777 : 0o644 },
+  ];
+}
+
+function addService(document: Document, name: string): void {
+  const services = document.get('services');
+  if (isMap(services)) {
+    if (!services.has(name)) services.set(name, document.createNode({}));
+  } else if (isSeq(services)) {
+    if (!services.items.some((item) => (isScalar(item) ? item.value === name : isMap(item) && item.has(name))))
+      services.add(document.createNode(name));
+  } else document.set('services', document.createNode([...new Set([services || name, name])]));
+}
+
+/** Writes all files under temporary names, and then calls `commit` for each. */
+function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, path: string) => void): void {
+  const getTemporary = (path: string): string => `${path}.${process.pid}`;
+  const forEach = (action: (file: PlannedFile) => void): void => {
+    for (const file of files)
+      try {
+        action(file);
+      } catch (cause) {
+        throw createLocalError(
+          `cannot write the file ${file.path} (${getErrorCode(cause)})`,
+          'Run the command as root, or set -config.',
+        );
+      }
+  };
+  try {
+    forEach(({ path, text, mode }) => {
+      if (mkdirSync(dirname(path), { recursive: true, mode: 0o755 }) !== undefined) chmodSync(dirname(path), 0o755);
+      writeFileSync(getTemporary(path), text, { mode, flag: 'wx', flush: true });
+      // Whatever the umask, `lockstep run` must be able to read the address and the CA as another user.
+      chmodSync(getTemporary(path), mode);
+    });
+    forEach(({ path }) => commit(getTemporary(path), path));
+  } finally {
+    for (const { path } of files) if (existsSync(getTemporary(path))) rmSync(getTemporary(path));
+  }
+}

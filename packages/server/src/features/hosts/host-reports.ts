@@ -1,0 +1,85 @@
+// The routes that a host calls. A host may be hostile, and operators read its reports in a terminal.
+import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { booleanField, integerField, objectListField, textField } from '@lockstep/contract/fields';
+import type { HostReport } from '@lockstep/contract/service-reports';
+import { findValidToken } from '../../request/authenticate.ts';
+import type { TokenVerifier } from '../../request/host-interfaces.ts';
+import { getStore } from '../containment/store.ts';
+import { contactResolutionMs, reportedErrorsMax, reportRate, servicesPerReportMax } from './limits.ts';
+
+export const reportFields = {
+  agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
+  services: objectListField({
+    description: "The agent's services, each with name, version, ready and error",
+    max: servicesPerReportMax,
+    item: {
+      name: textField({ description: 'Name of the service', required: true, max: 64 }),
+      version: integerField({ description: 'Version of the definition that the agent delivers', default: 0 }),
+      ready: booleanField({ description: 'Whether all files are delivered', default: false }),
+      error: textField({ description: "The agent's last error", default: '' }),
+    },
+  }),
+};
+
+/** Returns the host that has logged in for the request's token. The token of one of its services does not count. */
+export function requireCallingHost(host: TokenVerifier, call: Call): StoredHost {
+  const token = call.presentedToken && findValidToken(host, call.presentedToken, call.now, getStore(host));
+  const name = token?.meta.find(({ key }) => key === 'host')?.value ?? '';
+  const stored = name === '' ? undefined : readHost(call.state, name);
+  const secretId = stored?.links.at(-1)?.principal;
+  if (
+    stored === undefined ||
+    token?.loginMount !== stored.mount ||
+    !token.links.some((link) => link.principal === secretId)
+  )
+    throw new LockstepError(
+      'not-found',
+      "the token is not an enrolled host's; run lockstep host invite, and then lockstep agent enroll on the host",
+    );
+  return stored;
+}
+
+/** Stores a report if it has changed, or if the last contact is old. */
+export function storeReport(call: Call, stored: StoredHost, report: HostReport): Decision<IdentityFact> {
+  if (stored.expiresMs > 0 && call.now >= stored.expiresMs)
+    throw new LockstepError(
+      'failed-precondition',
+      `the invitation of host "${stored.name}" has expired; invite it again`,
+    );
+  const json = JSON.stringify(sanitizeReport(report));
+  const isChanged = json !== readHostReportJson(call.state, stored.name);
+  if (!isChanged && call.now - stored.contactMs < contactResolutionMs) return { reply: {} };
+  const { intervalMs, burst } = reportRate;
+  const nextReportMs = Math.max(call.now, stored.nextReportMs) + intervalMs;
+  if (nextReportMs - call.now > burst * intervalMs)
+    throw new LockstepError(
+      'rate-limited',
+      `a host may change its report once in ${intervalMs / 1_000}s; send it later`,
+    );
+  const reportJson = isChanged ? json : '';
+  return {
+    facts: [{ type: 'hostReported', name: stored.name, contactMs: call.now, nextReportMs, reportJson }],
+    reply: {},
+  };
+}
+
+function sanitizeReport({ agent_version: agentVersion, services }: HostReport): HostReport {
+  const toName = (text: string): string => text.replaceAll(/[^\w.+-]/g, '?');
+  const shown = new Set(services.filter(({ error }) => error !== '').slice(0, reportedErrorsMax.count));
+  return {
+    agent_version: toName(agentVersion),
+    services: services.map((service) => ({
+      name: toName(service.name),
+      version: service.version,
+      ready: service.ready,
+      error: shown.has(service) ? toPrintable(service.error) : service.error && 'see lockstep agent status',
+    })),
+  };
+}
+
+function toPrintable(text: string): string {
+  return text.slice(0, reportedErrorsMax.length).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
+}

@@ -1,0 +1,165 @@
+import { formatMetadataAlias } from '@lockstep/auth/approle/alias-name';
+import { getSecretIdLinks } from '@lockstep/auth/approle/credential-store';
+import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
+import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { findHostAlias, readHost } from '@lockstep/auth/identity/hosts/records';
+import { toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
+import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
+import { findEntityByName } from '@lockstep/auth/identity/read-identity';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import type { Call, Decision, MountView } from '@lockstep/contract/engine';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { HostCredentials, HostInvitation } from '@lockstep/contract/service-reports';
+import { generateUuid } from '@lockstep/contract/uuid';
+import type { Membership } from '@lockstep/core/raft/types';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { appRoleMount, getHostGroupRoleName } from '@lockstep/service/names';
+import type { Host } from '../../request/host.ts';
+import { requireRoomForWrapping } from '../../request/namespace-quotas.ts';
+import { getCallScope, getTenantId } from '../../request/scope.ts';
+import { buildWrappingToken } from '../../request/wrapping/wrapping-token.ts';
+import { countRoom } from '../containment/store.ts';
+import type { GroupRequests } from './group-requests.ts';
+import { enrollmentGraceMs, invitationMembersMax, invitationTtlSeconds } from './limits.ts';
+import { listHostPrincipals } from './read-hosts.ts';
+import { buildRemoval, requireUncontained } from './remove-host.ts';
+
+export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
+  readonly requests: GroupRequests;
+  readonly membership: Membership;
+}
+
+/** Creates a host with its entity and secret ID, and wraps the secret ID. It replaces an invitation that is still pending. */
+export async function inviteHost(host: Host, call: Call, options: InviteOptions): Promise<Decision<IdentityFact>> {
+  const { group, name, requests } = options;
+  const scope = getCallScope(call);
+  const replaced = buildReplacement(host, call, options);
+  requireRoomForWrapping(host, scope);
+  if (countRoom(host, 'retirements', getTenantId(scope)) === 0)
+    throw new LockstepError('rate-limited', 'too many hosts were removed in the last 32 days; invite this one later');
+  await requests.ensure();
+  const mount = findMountByPath(host.state(scope.mounts.system), appRoleMount)?.view;
+  assert(mount !== undefined, 'a host group has an AppRole mount');
+  const aliasName = formatMetadataAlias(getHostGroupRoleName(group), name);
+  requireUncontained(host, name, [deriveLoginPrincipal(mount, aliasName), deriveLoginPathPrincipal(mount, aliasName)]);
+  const entry = { name, group, aliasName, entityId: generateUuid(call.random), mountAccessor: mount.accessor };
+  const identityFacts = buildIdentity(call, replaced.facts, entry);
+  const { credentials, secretId, facts } = await issueSecretId(mount, options);
+  const terms = { path: `sys/hosts/groups/${group}/invite`, ttlSeconds: invitationTtlSeconds, isPublic: false };
+  const wrapping = buildWrappingToken(
+    host,
+    { call, scope, caller: call.caller, token: undefined },
+    { data: credentials },
+    terms,
+  );
+  const expiresMs = call.now + 1_000 * invitationTtlSeconds;
+  const times = { expiresMs: expiresMs + enrollmentGraceMs, contactMs: 0, nextReportMs: 0 };
+  const data: HostInvitation = {
+    name,
+    group,
+    wrapping_token: wrapping.wrapped.token,
+    expire_time: new Date(expiresMs).toISOString(),
+    members: listMembers(options.membership),
+  };
+  return {
+    facts: [...replaced.facts, ...identityFacts, { type: 'hostStored', ...entry, ...secretId, ...times }],
+    parentFacts: [...replaced.parentFacts, ...facts, ...wrapping.facts],
+    reply: { data },
+    isSecret: true,
+  };
+}
+
+/** Issues a secret ID of the group's role, and finishes `requests`. */
+async function issueSecretId(
+  mount: MountView,
+  { name, group, requests }: InviteOptions,
+): Promise<{
+  readonly credentials: HostCredentials;
+  readonly secretId: Pick<StoredHost, 'mount' | 'roleUid' | 'secretIdAccessor' | 'links'>;
+  readonly facts: readonly ParentFact[];
+}> {
+  const role = `${appRoleMount}role/${getHostGroupRoleName(group)}`;
+  const { role_id } = (await requests.read(`${role}/role-id`)) ?? {};
+  const { secret_id } = await requests.write(`${role}/secret-id`, { metadata: { host: name } });
+  const facts = await requests.finish();
+  const issued = facts
+    .flatMap((record) => (record.mount === mount.id ? appRoleFacts.decode(record.fact) : []))
+    .find((fact) => fact.type === 'secretIdIssued');
+  assert(
+    typeof role_id === 'string' && typeof secret_id === 'string' && issued !== undefined,
+    'a secret ID was issued',
+  );
+  const links = getSecretIdLinks(mount, issued);
+  return {
+    credentials: { name, group, role_id, secret_id },
+    secretId: { mount: mount.id, roleUid: issued.uid, secretIdAccessor: issued.accessor, links },
+    facts,
+  };
+}
+
+function buildReplacement(host: Host, call: Call, { group, name }: InviteOptions): ReturnType<typeof buildRemoval> {
+  const before = readHost(call.state, name);
+  if (before === undefined) return { facts: [], parentFacts: [] };
+  requireUncontained(host, name, listHostPrincipals(host, getCallScope(call), before));
+  if (before.expiresMs > 0 && before.group === group) return buildRemoval(host, call, before);
+  throw new LockstepError(
+    'failed-precondition',
+    `host "${name}" already belongs to the group "${before.group}"; choose another name, or first run lockstep host remove ${name}`,
+  );
+}
+
+/**
+ * Creates the host's entity, and never adopts one. The name has a prefix, because a cluster file could later give policies
+ * to an entity with the bare name.
+ */
+function buildIdentity(
+  call: Call,
+  earlier: readonly IdentityFact[],
+  stored: Pick<StoredHost, 'name' | 'group' | 'entityId' | 'mountAccessor' | 'aliasName'>,
+): readonly IdentityFact[] {
+  const state = previewStateAfterFacts(call.state, earlier);
+  const { entityId, mountAccessor, aliasName } = stored;
+  const name = `host-${stored.name}`;
+  const taken = findEntityByName(state, name)
+    ? `entity "${name}"`
+    : findHostAlias(state, stored) && `entity alias "${aliasName}"`;
+  if (taken !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `the ${taken} exists; delete it, or choose another name for the host`,
+    );
+  const times = { createdMs: call.now, updatedMs: call.now };
+  const metadata = toMetadataPairs({ lockstep_host: stored.name, lockstep_host_group: stored.group });
+  const alias = {
+    name: aliasName,
+    mountAccessor,
+    ownerId: entityId,
+    metadata: [],
+    customMetadata: [],
+    isGroupAlias: false,
+  };
+  return [
+    {
+      type: 'entityStored',
+      id: entityId,
+      name,
+      metadata,
+      policies: [],
+      isDisabled: false,
+      mergedIds: [],
+      aliasIds: [],
+      ...times,
+    },
+    { type: 'aliasStored', id: generateUuid(call.random), ...alias, ...times },
+  ];
+}
+
+function listMembers({ memberList }: Membership): HostInvitation['members'] {
+  const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
+  return (memberList?.members ?? [])
+    .filter(({ apiAddress }) => apiAddress !== '')
+    .map(({ apiAddress: address, region = '' }) => ({ address, region }))
+    .sort((a, b) => isStandby(a.region) - isStandby(b.region))
+    .slice(0, invitationMembersMax);
+}

@@ -1,0 +1,100 @@
+import { accessorIndexKey } from '@lockstep/auth/approle/keys';
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
+import {
+  findHostEntityId,
+  groupHostsPrefix,
+  hostPrefix,
+  readHost,
+  readHostReportJson,
+} from '@lockstep/auth/identity/hosts/records';
+import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
+import { isRetirement } from '@lockstep/auth/token/containment/retirements';
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import type { Call } from '@lockstep/contract/engine';
+import { MountId } from '@lockstep/contract/ids';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import type { EnrolledHost, HostList, HostReport } from '@lockstep/contract/service-reports';
+import { findMountById } from '@lockstep/engine-system/mount-table';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import { getScanState } from '../access/credentials.ts';
+import { getStore } from '../containment/store.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+type ScopedCall = Pick<Call, 'namespace'>;
+
+/** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
+export async function* scanGroupHosts(
+  host: Reader,
+  call: ScopedCall,
+  group: string,
+  after = '',
+): AsyncGenerator<EnrolledHost> {
+  const scope = getCallScope(call);
+  const state = getScanState(host, scope.mounts.identity);
+  const prefix = group === '' ? hostPrefix : groupHostsPrefix(group);
+  for await (const key of scanKeys(state, prefix, `${prefix}${after}\0`)) {
+    const stored = readHost(state, key.slice(prefix.length));
+    if (stored !== undefined) yield formatHost(host, scope, stored);
+  }
+}
+
+export async function listHosts(
+  host: Reader,
+  call: ScopedCall,
+  { name, group, after, limit }: Record<'name' | 'group' | 'after', string> & { readonly limit: number },
+): Promise<HostList> {
+  if (name !== '') {
+    const scope = getCallScope(call);
+    const stored = readHost(getScanState(host, scope.mounts.identity), name);
+    const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group);
+    return { hosts: isSelected ? [formatHost(host, scope, stored)] : [], next: '' };
+  }
+  const hosts: EnrolledHost[] = [];
+  for await (const one of scanGroupHosts(host, call, group, after)) {
+    if (hosts.length === limit) return { hosts, next: hosts.at(-1)?.name ?? '' };
+    hosts.push(one);
+  }
+  return { hosts, next: '' };
+}
+
+/** Returns the principals that a containment of the host itself blocks. */
+export function listHostPrincipals(host: Reader, scope: Scope, stored: StoredHost): readonly string[] {
+  return [
+    derivePrincipal(scope.id, 'entity', findHostEntityId(getScanState(host, scope.mounts.identity), stored)),
+    deriveLoginPrincipal({ namespace: scope.id, accessor: stored.mountAccessor }, stored.aliasName),
+  ];
+}
+
+function formatHost(host: Reader, scope: Scope, stored: StoredHost): EnrolledHost {
+  const json = readHostReportJson(getScanState(host, scope.mounts.identity), stored.name);
+  const report: HostReport = json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
+  return {
+    name: stored.name,
+    group: stored.group,
+    entity_id: findHostEntityId(getScanState(host, scope.mounts.identity), stored),
+    state: readHostState(host, scope, stored),
+    last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
+    ...report,
+  };
+}
+
+function readHostState(host: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
+  const listBlocks = (principal: string) =>
+    readBlocks(getStore(host), principal).filter((block) => block.releasedMs === 0 && !isRetirement(block));
+  if (
+    listHostPrincipals(host, scope, stored).some((principal) => listBlocks(principal).length > 0) ||
+    stored.links.some((link) => listBlocks(link.principal).some((block) => refusesLink(block, link)))
+  )
+    return 'contained';
+  if (!hasSecretId(host, scope, stored)) return 'revoked';
+  return stored.expiresMs > 0 ? 'invited' : 'enrolled';
+}
+
+function hasSecretId(host: Reader, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {
+  return (
+    findMountById(getRoutingState(host, scope.mounts), mount) !== undefined &&
+    getScanState(host, MountId(mount)).get(accessorIndexKey(roleUid, secretIdAccessor)) !== undefined
+  );
+}

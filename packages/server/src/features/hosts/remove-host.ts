@@ -1,0 +1,123 @@
+import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
+import { accessorIndexKey } from '@lockstep/auth/approle/keys';
+import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { countGroupHosts, findHostAlias, findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { MountId } from '@lockstep/contract/ids';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
+import { findMountById, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
+import type { OpenGroup } from './group-requests.ts';
+import { listHostPrincipals } from './read-hosts.ts';
+
+interface Removal {
+  readonly facts: readonly IdentityFact[];
+  readonly parentFacts: readonly ParentFact[];
+}
+
+export async function removeHost(
+  host: StateReader,
+  call: Call,
+  { group, name }: Pick<StoredHost, 'group' | 'name'>,
+  openGroup: OpenGroup,
+): Promise<Decision<IdentityFact>> {
+  const stored = readHost(call.state, name);
+  if (stored?.group !== group)
+    throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
+  requireUncontained(host, name, listHostPrincipals(host, getCallScope(call), stored));
+  const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
+  return { ...(await leaveGroup(host, call, stored, openGroup)), reply: { data } };
+}
+
+/** Removes a host that has not reported before its invitation ended. Whoever has used the token loses the secret ID. */
+export async function expireInvitation(
+  host: StateReader,
+  call: Call,
+  name: string,
+  openGroup: OpenGroup,
+): Promise<Removal> {
+  const stored = readHost(call.state, name);
+  if (stored === undefined || stored.expiresMs === 0) return { facts: [], parentFacts: [] };
+  return await leaveGroup(host, call, stored, openGroup);
+}
+
+/** Like {@link buildRemoval}, and releases the group with its last host. */
+async function leaveGroup(host: StateReader, call: Call, stored: StoredHost, openGroup: OpenGroup): Promise<Removal> {
+  const { facts, parentFacts } = buildRemoval(host, call, stored);
+  const untracked = ignoreConflicts(call.state, 'the hosts of a large group are removed concurrently');
+  // The second read is tracked, so that a concurrent invitation keeps its role.
+  if (countGroupHosts(untracked, stored.group) > 1 || countGroupHosts(call.state, stored.group) > 1)
+    return { facts, parentFacts };
+  const requests = openGroup(call, stored.group);
+  await requests.release();
+  return { facts, parentFacts: [...parentFacts, ...(await requests.finish())] };
+}
+
+/** The entry of a contained host stays until the release. Otherwise its name could return in another group. */
+export function requireUncontained(host: StateReader, name: string, principals: readonly string[]): void {
+  const blocks = principals.flatMap((principal) => readBlocks(host.state(clusterMounts.token), principal));
+  const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
+  if (id !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `host "${name}" is contained; to reuse its name, first run lockstep contain release ${id}`,
+    );
+}
+
+/** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */
+export function buildRemoval(host: StateReader, call: Call, stored: StoredHost): Removal {
+  const { factVersion } = call;
+  const retiredMs = getLogTimeMs(call);
+  const retirement = tokenFacts.encode({
+    type: 'principalRetired',
+    principal: stored.links.at(-1)?.principal ?? '',
+    tenant: getTenantId(call.namespace),
+    retiredMs,
+    expiresMs: retiredMs + 1_000 * findUnstoredTtlSecondsMax(host, call),
+  });
+  return {
+    facts: [{ type: 'hostRemoved', name: stored.name }, ...buildIdentityRemoval(call, stored)],
+    parentFacts: [
+      { mount: clusterMounts.token, factVersion, fact: retirement },
+      ...buildSecretIdDeletion(host, call, stored),
+    ],
+  };
+}
+
+/** Keeps an entity that an operator has given other logins. */
+function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly IdentityFact[] {
+  const { entityId } = stored;
+  const alias = findHostAlias(state, stored);
+  const isOwnEntity = readEntity(state, entityId)?.aliasIds.every((id) => id === alias?.id) === true;
+  return [
+    ...(alias === undefined ? [] : [{ type: 'aliasRemoved', id: alias.id } as const]),
+    ...(isOwnEntity ? [{ type: 'entityRemoved', id: entityId } as const] : []),
+  ];
+}
+
+function buildSecretIdDeletion(host: StateReader, call: Call, stored: StoredHost): readonly ParentFact[] {
+  const { roleUid: uid, secretIdAccessor } = stored;
+  const mount = MountId(stored.mount);
+  if (findMountById(getRoutingState(host, getCallScope(call).mounts), mount) === undefined) return [];
+  const hash = host.state(mount).get(accessorIndexKey(uid, secretIdAccessor));
+  if (hash === undefined) return [];
+  const hashes = [Buffer.from(hash).toString()];
+  const fact = appRoleFacts.encode({ type: 'secretIdsDeleted', uid, hashes, hasMore: false });
+  return [{ mount, factVersion: call.factVersion, fact }];
+}
+
+/** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
+function findUnstoredTtlSecondsMax(host: StateReader, call: Call): number {
+  return readMountTable(getRoutingState(host, getCallScope(call).mounts))
+    .mounts.filter((mount) => mount.kind === 'spiffe' || getMountClass(mount) === 'auth')
+    .reduce((max, { maxLeaseTtlSeconds }) => Math.max(max, maxLeaseTtlSeconds), systemLeaseTtlSeconds);
+}

@@ -1,0 +1,41 @@
+import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { serviceFactVersion as factVersion } from '@lockstep/contract/fact-version';
+import type { FactRecord } from '@lockstep/server/apply/transaction';
+import { rootNamespaceMounts as mounts } from '@lockstep/storage/mounts';
+import { links } from './containment-scenario.fixture.ts';
+
+const stored = {
+  type: 'hostStored',
+  group: 'web',
+  entityId: 'entity',
+  mount: 'mount',
+  mountAccessor: 'auth_approle_1',
+  roleUid: 'role',
+  secretIdAccessor: 'accessor',
+  links,
+  expiresMs: 2 ** 46,
+  contactMs: 0,
+  nextReportMs: 0,
+} as const;
+const reportJson = JSON.stringify({ agent_version: '1.0.0', services: [] });
+
+const hostFacts: readonly IdentityFact[] = [
+  ...['enrolled', 'removed'].map((name) => ({ ...stored, name, aliasName: `hosts-web/${name}` })),
+  { type: 'hostReported', name: 'enrolled', contactMs: 1, nextReportMs: 2, reportJson },
+  { type: 'hostRemoved', name: 'removed' },
+];
+
+const retirement = { type: 'principalRetired', tenant: 'root', retiredMs: 1 } as const;
+const retirementFacts: readonly TokenFact[] = [
+  { ...retirement, principal: ':s:kept', expiresMs: 2 ** 46 },
+  { ...retirement, principal: ':s:expired', expiresMs: 2 },
+  { type: 'retirementsScanned', principals: [':s:kept', ':s:expired'] },
+  { type: 'retirementsExpired', keys: ['retirement-expiry/0000000000000002/:s:expired'] },
+];
+
+/** Every fact about hosts and their removal. They are built directly, because a recording has no leader jobs. */
+export const hostScenarioFacts: readonly FactRecord[] = [
+  ...hostFacts.map((fact) => ({ mount: mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
+  ...retirementFacts.map((fact) => ({ mount: mounts.token, factVersion, fact: tokenFacts.encode(fact) })),
+];
