@@ -23,9 +23,9 @@ async function logIn(target: AdvisoryTestClient, body: RoleLogin, localAddress =
   return await target.status('POST', 'auth/approle/login', { token: '', body, localAddress });
 }
 
-async function countTokens(target: AdvisoryTestClient): Promise<number> {
+async function listAccessors(target: AdvisoryTestClient): Promise<ReadonlySet<unknown>> {
   const { keys } = await target.requestOk('LIST', 'auth/token/accessors');
-  return Array.isArray(keys) ? keys.length : 0;
+  return new Set(Array.isArray(keys) ? keys : []);
 }
 
 /** Regression tests for published vulnerabilities in AppRole login. */
@@ -81,10 +81,11 @@ const roleAdvisories: readonly AdvisoryTestCase[] = [
     name: 'creates no token if a login fails its final check (CVE-2026-46405)',
     run: async (target) => {
       const login = await createRole(target, { cidr_list: '127.0.0.1/32' });
-      const before = await countTokens(target);
+      const before = await listAccessors(target);
       const attempts = Array.from({ length: 20 }, () => logIn(target, login, '127.0.0.2'));
       const isRefused = (await Promise.all(attempts)).every((status) => status === 400);
-      return [isRefused, (await countTokens(target)) - before];
+      // The tokens of earlier cases can expire meanwhile, so the total may fall.
+      return [isRefused, (await listAccessors(target)).difference(before).size];
     },
     expected: [true, 0],
   },
