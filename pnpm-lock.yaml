@@ -406,6 +406,9 @@ importers:
       '@lockstep/server':
         specifier: workspace:*
         version: link:../server
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../service
       '@lockstep/storage':
         specifier: workspace:*
         version: link:../storage
@@ -797,6 +800,9 @@ importers:
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../seal
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../service
       '@lockstep/storage':
         specifier: workspace:*
         version: link:../storage
@@ -832,6 +838,18 @@ importers:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'
         version: 3.1183.0
+
+  packages/service:
+    dependencies:
+      '@lockstep/agent':
+        specifier: workspace:*
+        version: link:../agent
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/policy':
+        specifier: workspace:*
+        version: link:../policy
 
   packages/spiffe:
     dependencies:

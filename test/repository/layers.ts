@@ -51,6 +51,18 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   storage: ['contract', 'core', 'seal'],
 
+  // Service definitions. They are parsed by the agent's own code, so the server accepts only what an agent can deliver.
+  service: [
+    'agent/config/parse-files',
+    'agent/config/setting',
+    'agent/workload/limits',
+    'agent/files/file-spec',
+    'agent/format/reserved-variables',
+    'agent/format/variables',
+    'contract',
+    'policy',
+  ],
+
   // The server assembles the other packages into a node.
   server: [
     'contract',
@@ -60,6 +72,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'policy',
     'auth',
     'seal',
+    'service',
     'storage',
     'audit',
     ...engines,
@@ -78,6 +91,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/cpu-time.fixture',
     'contract/duration',
     'contract/secret',
+    'contract/service-reports',
     'contract/wire',
     'net/list-verb',
     'x509/der',
@@ -111,6 +125,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/plugin-file',
     'contract/policy-name',
     'contract/secret',
+    'contract/service-reports',
     'contract/standby-rules',
     'contract/text-table',
     'database-plugin',
@@ -118,6 +133,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'policy',
     'protos',
     'server',
+    'service',
     'storage',
     'dev-cluster',
     'test',

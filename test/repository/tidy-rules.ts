@@ -18,7 +18,7 @@ export interface RuleViolation {
 const waitMsMin = 50;
 
 const bannedWords: ReadonlySet<string> = new Set(
-  'util utils helper helpers common misc shared base manager managers service services info stuff handler2'.split(' '),
+  'util utils helper helpers common misc shared base manager managers info stuff handler2'.split(' '),
 );
 
 /** Paths of command-line programs, which may print to the console. */

@@ -50,6 +50,8 @@ export interface TypedMethods {
   readonly containment: ContainmentService;
   /** Streams changes as they are applied. */
   readonly event: EventService;
+  /** Manages the machines that run services. */
+  readonly host: HostService;
   /** Looks up, renews and revokes leases. */
   readonly lease: LeaseService;
   /** Enables, tunes and disables secrets engines and auth methods. */
@@ -58,6 +60,8 @@ export interface TypedMethods {
   readonly namespace: NamespaceService;
   /** Manages the policies that grant access to tokens. */
   readonly policy: PolicyService;
+  /** Manages services, from which the server derives policies and roles. */
+  readonly services: ServicesService;
   /** Reports and controls the state of a node, and calls any HTTP route. */
   readonly sys: SysService;
   /** Passes a secret to one recipient through a single-use token. */
@@ -407,6 +411,16 @@ export interface EventService {
   readonly subscribe: (request: EventSubscribeRequest, options?: SubscribeOptions) => AsyncIterable<EventSubscribeResponse>;
 }
 
+/** Manages the machines that run services. */
+export interface HostService {
+  /** Creates a host, and returns its AppRole login in a wrapping token that lasts 15 minutes. */
+  readonly inviteHost: (request: InviteHostRequest, options?: CallOptions) => Promise<Outcome<InviteHostResponse>>;
+  /** Lists the namespace's hosts with their last reports. */
+  readonly listHosts: (request?: ListHostsRequest, options?: CallOptions) => Promise<Outcome<ListHostsResponse>>;
+  /** Ends a host's login, and revokes what derives from it. */
+  readonly removeHost: (request: RemoveHostRequest, options?: CallOptions) => Promise<Outcome<RemoveHostResponse>>;
+}
+
 /** Looks up, renews and revokes leases. */
 export interface LeaseService {
   /** Returns the properties of a lease. */
@@ -480,6 +494,22 @@ export interface PolicyService {
   readonly listPolicies: (request?: PolicyListPoliciesRequest, options?: CallOptions) => Promise<Outcome<PolicyListPoliciesResponse>>;
   /** Deletes a policy. Tokens immediately lose the access that it granted. */
   readonly deletePolicy: (request: DeletePolicyRequest, options?: CallOptions) => Promise<Outcome<DeletePolicyResponse>>;
+}
+
+/** Manages services, from which the server derives policies and roles. */
+export interface ServicesService {
+  /** Creates or replaces a service, together with its policy and roles. */
+  readonly putService: (request: ServicesPutServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesPutServiceResponse>>;
+  /** Returns a service's definition, and what is delivered to it. */
+  readonly getService: (request: ServicesGetServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesGetServiceResponse>>;
+  /** Lists the services that the token can read. */
+  readonly listServices: (request?: ListServicesRequest, options?: CallOptions) => Promise<Outcome<ListServicesResponse>>;
+  /** Deletes a service with its policy and roles, and revokes its tokens. */
+  readonly deleteService: (request: ServicesDeleteServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesDeleteServiceResponse>>;
+  /** Tests all that a service needs, without creating a credential. */
+  readonly checkService: (request: ServicesCheckServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesCheckServiceResponse>>;
+  /** Reports where a service runs, what it received, and its recent denials. */
+  readonly getServiceStatus: (request: ServicesGetServiceStatusRequest, options?: CallOptions) => Promise<Outcome<ServicesGetServiceStatusResponse>>;
 }
 
 /** Reports and controls the state of a node, and calls any HTTP route. */
@@ -3102,6 +3132,76 @@ export interface Event {
   readonly namespace: string;
 }
 
+export interface InviteHostRequest {
+  readonly group: string;
+  /** Unique in the namespace. */
+  readonly name: string;
+}
+
+export interface InviteHostResponse {
+  readonly name: string;
+  readonly group: string;
+  /** Unwraps to role_id and secret_id. The host must then log in, and write sys/hosts/self before expire_time. */
+  readonly wrapping_token: string;
+  /** In RFC 3339 format. */
+  readonly expire_time: string;
+  /** Those of the primary region come first. */
+  readonly members: readonly MemberAddress[];
+  readonly warnings: readonly string[];
+}
+
+export interface MemberAddress {
+  /** The URL of the HTTP API. */
+  readonly address: string;
+  readonly region: string;
+}
+
+export interface ListHostsRequest {
+  readonly name?: string | undefined;
+  readonly group?: string | undefined;
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface ListHostsResponse {
+  readonly hosts: readonly EnrolledHost[];
+  /** The `after` of the next page, or empty. */
+  readonly next: string;
+}
+
+export interface EnrolledHost {
+  readonly name: string;
+  readonly group: string;
+  readonly entity_id: string;
+  /** invited, enrolled, contained or revoked. */
+  readonly state: string;
+  readonly agent_version: string;
+  /** In RFC 3339 format, and exact to 15 minutes. */
+  readonly last_contact_time?: string;
+  readonly services: readonly HostServiceReport[];
+}
+
+export interface HostServiceReport {
+  readonly name: string;
+  /** The version of the definition that the agent delivers, or 0. */
+  readonly version: number;
+  readonly ready: boolean;
+  readonly error: string;
+}
+
+export interface RemoveHostRequest {
+  readonly group: string;
+  readonly name: string;
+}
+
+export interface RemoveHostResponse {
+  readonly name: string;
+  readonly group: string;
+  /** The ID under which the audit log and the access inventory know the host. */
+  readonly entity_id: string;
+  readonly warnings: readonly string[];
+}
+
 export interface LookupLeaseRequest {
   readonly lease_id: string;
 }
@@ -3501,6 +3601,132 @@ export interface DeletePolicyRequest {
 
 export interface DeletePolicyResponse {
   readonly warnings: readonly string[];
+}
+
+export interface ServicesPutServiceRequest {
+  readonly name: string;
+  /** The name of an identity group. */
+  readonly owner: string;
+  /** An object with one of hosts, kubernetes, github and gitlab. */
+  readonly runs_on: JsonObject;
+  /** Maps a prefix to PATH, or a variable to PATH#FIELD. */
+  readonly env?: { readonly [key: string]: string } | undefined;
+  /** Maps a file's name to its source and format. */
+  readonly files?: JsonObject | undefined;
+  /** The services that may call this one. */
+  readonly peers?: readonly string[] | undefined;
+  /** Runs every check, and changes nothing. */
+  readonly dry_run?: boolean | undefined;
+}
+
+export interface ServicesPutServiceResponse {
+  /** The data of the HTTP response: the service, or the result of a dry run. */
+  readonly data: JsonObject;
+  readonly warnings: readonly string[];
+}
+
+export interface ServicesGetServiceRequest {
+  readonly name: string;
+}
+
+export interface ServicesGetServiceResponse {
+  readonly name: string;
+  readonly owner: string;
+  readonly runs_on: JsonObject;
+  readonly env: { readonly [key: string]: string };
+  readonly files: JsonObject;
+  readonly peers: readonly string[];
+  /** Increases with each change of the definition or the delivery. */
+  readonly version: number;
+  /** In RFC 3339 format. */
+  readonly updated_time: string;
+  /** API paths of the objects that belong to the service alone. */
+  readonly derived: readonly string[];
+  /** The variables, files and SPIFFE ID that an agent obtains for the service. */
+  readonly delivery: JsonObject;
+}
+
+export interface ListServicesRequest {
+  /** Start after this name. */
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+export interface ListServicesResponse {
+  readonly keys: readonly string[];
+  /** Maps each name to the service's owner, place and version. */
+  readonly key_info: JsonObject;
+}
+
+export interface ServicesDeleteServiceRequest {
+  readonly name: string;
+}
+
+export interface ServicesDeleteServiceResponse {
+  readonly warnings: readonly string[];
+}
+
+export interface ServicesCheckServiceRequest {
+  readonly name: string;
+  /** Runs only the steps of these kinds. */
+  readonly kinds?: readonly string[] | undefined;
+}
+
+export interface ServicesCheckServiceResponse {
+  readonly name: string;
+  /** True if no step has failed. */
+  readonly ok: boolean;
+  /** In the order of a delivery, so the first failure is the first missing piece. */
+  readonly steps: readonly ServiceCheckStep[];
+}
+
+export interface ServiceCheckStep {
+  /** owner, derived, place, login, identity, secret, database, certificate or peer. */
+  readonly kind: string;
+  /** A path, or the name of a group or service. */
+  readonly subject: string;
+  /** ok, warning or failed. */
+  readonly result: string;
+  readonly message: string;
+  readonly next_step: string;
+  /** For a KV secret that is missing or lacks fields: where to add them. */
+  readonly missing_secret: MissingSecret;
+  /** The names of a KV secret's fields, if the token may read the secret or its subkeys. */
+  readonly field_names: readonly string[];
+}
+
+export interface MissingSecret {
+  readonly mount: string;
+  /** Relative to the mount, without data/. */
+  readonly path: string;
+  readonly fields: readonly string[];
+}
+
+export interface ServicesGetServiceStatusRequest {
+  readonly name: string;
+}
+
+export interface ServicesGetServiceStatusResponse {
+  readonly name: string;
+  readonly version: number;
+  /** The hosts, pods or jobs, with what each received. */
+  readonly instances: JsonObject;
+  /** The numbers of tokens and leases that the service holds. */
+  readonly credentials: { readonly [key: string]: number };
+  /** Newest first. */
+  readonly denials: readonly ServiceDenial[];
+  /** Says which of the lists are incomplete, and why. */
+  readonly notes: readonly string[];
+}
+
+export interface ServiceDenial {
+  /** In RFC 3339 format. */
+  readonly time: string;
+  readonly operation: string;
+  readonly path: string;
+  /** The host or pod, or empty. */
+  readonly instance: string;
+  readonly reason: string;
 }
 
 export type SysHealthRequest = Record<string, never>;

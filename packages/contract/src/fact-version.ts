@@ -6,7 +6,10 @@ import { LockstepError } from './errors.ts';
  * Increment it when adding a fact type or a field that `apply` reads, unless it has already been incremented since the
  * last release.
  */
-export const newestFactVersion = 7;
+export const newestFactVersion = 8;
+
+/** The fact version that introduced services and enrolled hosts. */
+export const serviceFactVersion = 8;
 
 /** The oldest fact version that this build reads. A node refuses a state or a saved snapshot below it. */
 export const oldestFactVersion = 5;

@@ -2,6 +2,7 @@
 // the console can share it.
 //
 // Each route acts on the request's namespace, and paths are relative to it. A time is in RFC 3339 format.
+import type { JsonObject } from './json.ts';
 
 /** The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file. */
 export type ServiceDefinition = {
@@ -27,7 +28,7 @@ export type ServicePlace =
 export type ServiceRepository = { readonly repository: string; readonly branch: string };
 
 /** See "A file" in docs/delivery/agent-configuration.md. */
-export type ServiceFile = { readonly [key: string]: string | readonly string[] | { readonly [name: string]: unknown } };
+export type ServiceFile = { readonly [key: string]: string | readonly string[] | ServiceFile };
 
 /** `GET sys/services/NAME`. The service's own token may read it. */
 export type Service = ServiceDefinition & {
@@ -66,7 +67,23 @@ export type ServiceSummary = Pick<Service, 'owner' | 'runs_on' | 'version' | 'up
   readonly is_own: boolean;
 };
 
-/** `GET sys/services/NAME/check`. It creates no credential. */
+/** `POST sys/services/NAME` with `dry_run`. Without it, the response is the {@link Service}. */
+export type ServiceDryRun = {
+  /** The objects that belong to the service alone. */
+  readonly derived: readonly { readonly path: string; readonly data: JsonObject }[];
+  /** The objects that the request would write or delete, including those of host groups. */
+  readonly changed: readonly string[];
+};
+
+/** `LIST sys/host-groups`, with `after` and `limit`. `derived` has the API paths of a group's policy and roles. */
+export type HostGroupList = {
+  readonly keys: readonly string[];
+  readonly key_info: {
+    readonly [name: string]: { readonly services: readonly string[]; readonly derived: readonly string[] };
+  };
+};
+
+/** `GET sys/services/NAME/check`. It creates no credential. With `kinds`, it has only the steps of those kinds. */
 export type ServiceCheck = {
   readonly name: string;
   /** True if no step has failed. */
@@ -85,8 +102,12 @@ export type ServiceCheckStep = {
   readonly message: string;
   /** What to do. Empty if the result is `ok`. */
   readonly next_step: string;
+  /** True for a certificate whose PKI role has changed since the service copied it. */
+  readonly is_outdated?: boolean;
   /** For a KV secret that is missing or lacks fields: where to add them. */
   readonly missing_secret?: { readonly mount: string; readonly path: string; readonly fields: readonly string[] };
+  /** The names of a KV secret's fields, if the caller may read the secret or its subkeys. */
+  readonly field_names?: readonly string[];
 };
 
 /** `GET sys/services/NAME/status`. */
@@ -121,7 +142,26 @@ export type ServiceDenial = {
   readonly reason: string;
 };
 
-/** `GET sys/hosts`, with `group`, `after` and `limit`. */
+/** `POST sys/hosts/groups/GROUP/invite`, with `name`. */
+export type HostInvitation = {
+  readonly name: string;
+  readonly group: string;
+  /** Unwraps to a {@link HostCredentials}, once. The first report of the host must follow before `expire_time`. */
+  readonly wrapping_token: string;
+  readonly expire_time: string;
+  /** The cluster's members. Those of the primary region come first. `region` may be empty. */
+  readonly members: readonly { readonly address: string; readonly region: string }[];
+};
+
+/** The AppRole login of an invited host. */
+export type HostCredentials = {
+  readonly name: string;
+  readonly group: string;
+  readonly role_id: string;
+  readonly secret_id: string;
+};
+
+/** `GET sys/hosts`, with `name`, `group`, `after` and `limit`. `POST sys/hosts/groups/GROUP/remove` takes a `name`. */
 export type HostList = {
   readonly hosts: readonly EnrolledHost[];
   /** The `after` of the next page, or empty. */
@@ -132,8 +172,11 @@ export type EnrolledHost = {
   /** Unique in the namespace. */
   readonly name: string;
   readonly group: string;
-  readonly state: 'invited' | 'enrolled' | 'contained';
+  readonly entity_id: string;
+  /** A `revoked` host has lost its secret ID. It must be removed and invited again. */
+  readonly state: 'invited' | 'enrolled' | 'contained' | 'revoked';
   readonly agent_version: string;
+  /** Exact to 15 minutes. */
   readonly last_contact_time: string | null;
   readonly services: readonly HostServiceReport[];
 };
@@ -142,6 +185,8 @@ export type EnrolledHost = {
 export type HostIdentity = {
   readonly name: string;
   readonly group: string;
+  /** The names of the group's services. */
+  readonly services: readonly string[];
   /** The role that mints the services' SVIDs. Its placeholder `workload.name` takes a service's name. */
   readonly spiffe_role: string;
   /** The SPIFFE auth method, and one of its audiences. A service logs in to its role `service-NAME`. */

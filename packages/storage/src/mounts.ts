@@ -9,6 +9,8 @@ export type NamespaceMounts = {
   readonly cubbyhole: MountId;
   /** Entities, aliases and groups. */
   readonly identity: MountId;
+  /** Services and host groups. */
+  readonly service: MountId;
   /** The mount table. */
   readonly system: MountId;
 };
@@ -60,6 +62,7 @@ export function getNamespaceMounts(namespace: NamespaceId): NamespaceMounts {
     lease: qualifyMountId(namespace, 'lease'),
     cubbyhole: qualifyMountId(namespace, 'cubbyhole'),
     identity: qualifyMountId(namespace, 'identity'),
+    service: qualifyMountId(namespace, 'service'),
     system: qualifyMountId(namespace, 'sys'),
   };
 }

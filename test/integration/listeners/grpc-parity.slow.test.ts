@@ -120,7 +120,8 @@ function readAuditLines({ route }: Rpc): readonly unknown[] {
   const lines = readFileSync(auditFile, 'utf8').split('\n').slice(0, -1);
   return lines.flatMap((line) => {
     const { type, auth, request } = JSON.parse(line);
-    if (request?.transport === undefined) return [];
+    // The server's derived writes depend on what the earlier call has created.
+    if (request?.transport === undefined || request.transport === 'autopilot') return [];
     const { id: _id, transport: _transport, remote_port: port, headers: _headers, data = {}, ...rest } = request;
     // For requests without a body, compare only the field names, because HTTP query values are always strings.
     const hasBody = route.operation === 'write' || route.operation === 'patch';

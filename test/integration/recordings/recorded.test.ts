@@ -121,6 +121,7 @@ describe('the set of recordings', () => {
     'event',
     'namespace',
     'uses',
+    'service',
   ];
   // KV version 1 shares the mount type and facts of `kv`.
   const registeredKinds = Object.values(engines).flatMap(({ class: engineClass, kind }) =>

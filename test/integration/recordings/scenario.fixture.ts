@@ -34,7 +34,9 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { serviceScenarioFacts } from './service-scenario.fixture.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
+import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
 
 /**
@@ -99,7 +101,8 @@ export class BackwardCompatibilityScenario {
     await runTimerScenario(record);
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordFacts({ facts: usesScenarioFacts });
-    await this.#recordFacts({ facts: containmentScenarioFacts });
+    await this.#recordFacts({ facts: [...containmentScenarioFacts, ...hostScenarioFacts] });
+    await this.#recordFacts({ facts: serviceScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),

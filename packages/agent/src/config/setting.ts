@@ -8,6 +8,18 @@ export class ConfigError extends Error {}
 
 type Path = readonly (string | number)[];
 
+/** An invalid value of one setting. */
+export class SettingError extends ConfigError {
+  readonly path: Path;
+  readonly rule: string;
+
+  constructor(location: string, path: Path, rule: string) {
+    super(`${location === '' ? '' : `${location}: `}${path.join('.') || 'the document'} ${rule}`);
+    this.path = path;
+    this.rule = rule;
+  }
+}
+
 const apiPathPattern = /^(?!(.*\/)?\.\.?(\/|$))[^/\p{Cc}]+(\/[^/\p{Cc}]+)*$/u;
 
 interface Origin {
@@ -37,6 +49,15 @@ export function parseSettings(text: string, name: string, aliasedLengthMax?: num
   }
 }
 
+/**
+ * Parses a value that comes from no file, such as an option or a response. The errors name a key, but no line.
+ *
+ * @throws {ConfigError}
+ */
+export function parseJsonSettings(value: object): Setting {
+  return parseSettings(JSON.stringify(value), '');
+}
+
 /** One value of a document, which may be absent. Each `as…` method throws a `ConfigError` if it is absent or invalid. */
 export class Setting {
   readonly #origin: Origin;
@@ -62,10 +83,13 @@ export class Setting {
     return this.#value instanceof Map;
   }
 
+  get isEmptyList(): boolean {
+    return Array.isArray(this.#value) && this.#value.length === 0;
+  }
+
   fail(rule: string): never {
-    throw new ConfigError(
-      `${this.#origin.name}:${this.#findLine()}: ${this.#path.join('.') || 'the document'} ${rule}`,
-    );
+    const { name } = this.#origin;
+    throw new SettingError(name === '' ? '' : `${name}:${this.#findLine()}`, this.#path, rule);
   }
 
   get(key: string): Setting {
@@ -89,6 +113,11 @@ export class Setting {
     if (this.isText) return [this];
     if (!Array.isArray(this.#value) || this.#value.length === 0) return this.#reject('a list that is not empty');
     return this.#value.map((item, index) => new Setting(this.#origin, [...this.#path, index], item));
+  }
+
+  /** Like `asList`, but the list may be empty or absent. */
+  asOptionalList(): readonly Setting[] {
+    return this.#value === undefined || this.isEmptyList ? [] : this.asList();
   }
 
   /** @param rule - Completes "must be …". */

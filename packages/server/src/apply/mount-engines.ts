@@ -12,6 +12,7 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-system/mount-table';
 import { namespaceEngine } from '@lockstep/engine-system/namespaces/engine';
+import { serviceEngine } from './services/engine.ts';
 import { usesEngine } from './uses/engine.ts';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
@@ -31,6 +32,7 @@ const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId, FactA
   [rootNamespaceMounts.system, systemEngine],
   [rootNamespaceMounts.cubbyhole, cubbyhole],
   [rootNamespaceMounts.identity, identity],
+  [rootNamespaceMounts.service, serviceEngine],
   [rootNamespaceMounts.audit, auditEngine],
   [rootNamespaceMounts.forwarding, forwardingEngine],
   [rootNamespaceMounts.event, webhookEngine],

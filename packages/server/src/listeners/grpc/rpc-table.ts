@@ -83,8 +83,21 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     ReleaseContainment: { operation: 'write', path: 'sys/containment/release' },
     ListContainments: { operation: 'read', path: 'sys/containment' },
   },
+  'lockstep.sys.v1.ServicesService': {
+    PutService: { operation: 'write', path: 'sys/services/{name}', dataField: 'data' },
+    GetService: { operation: 'read', path: 'sys/services/{name}' },
+    ListServices: { operation: 'list', path: 'sys/services' },
+    DeleteService: { operation: 'delete', path: 'sys/services/{name}' },
+    CheckService: { operation: 'read', path: 'sys/services/{name}/check' },
+    GetServiceStatus: { operation: 'read', path: 'sys/services/{name}/status' },
+  },
   'lockstep.sys.v1.EventService': {
     Subscribe: { operation: 'read', path: 'sys/events/subscribe/{event_types*}' },
+  },
+  'lockstep.sys.v1.HostService': {
+    InviteHost: { operation: 'write', path: 'sys/hosts/groups/{group}/invite' },
+    ListHosts: { operation: 'read', path: 'sys/hosts' },
+    RemoveHost: { operation: 'write', path: 'sys/hosts/groups/{group}/remove' },
   },
   'lockstep.sys.v1.MountService': {
     EnableEngine: { operation: 'write', path: 'sys/mounts/{path*}', reservedSegment: 'tune' },

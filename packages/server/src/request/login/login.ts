@@ -23,6 +23,7 @@ import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.t
 import type { StateReader, TokenVerifier } from '../host-interfaces.ts';
 import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
 import { getCallScope, type Scope } from '../scope.ts';
+import { hasRevokedSvid } from '../service-tokens.ts';
 
 /** The result of a login, with the facts and preconditions that store it. */
 export interface LoginFacts {
@@ -76,6 +77,8 @@ function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
   const tokens = host.state(clusterMounts.token);
   if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + host.time.offsetMs)))
     throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
+  if (hasRevokedSvid(host, origin.mount, grant))
+    throw new LoginFailedError('denied', 'permission denied', 'the service has moved since the SVID was minted');
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
   const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
   rejectIdempotentBatchLogin(request, token);

@@ -1,0 +1,81 @@
+import { encodeCounter, readCounter } from '@lockstep/contract/counter';
+import { defineEngine, type Engine, type FactApplyContext } from '@lockstep/contract/engine';
+import type { WritableState } from '@lockstep/contract/state';
+import {
+  hostGroupCodec,
+  type ServiceFact,
+  serviceFacts,
+  serviceRecordCodec,
+  tokenRevocationCodec,
+  tokenScanCodec,
+} from './facts.generated.ts';
+import {
+  hostGroupPrefix,
+  readTokenScan,
+  revocationPrefix,
+  scanPrefix,
+  serviceCountKey,
+  servicePrefix,
+} from './records.ts';
+
+/** How long a revocation is kept. It exceeds the lifetime of a service's token, which a scan misses if it is a batch token. */
+const revocationLifetimeMs = 25 * 3_600_000;
+
+/** Applies the facts of a service mount. `features/services` has the routes. */
+export const serviceEngine: Engine = defineEngine<ServiceFact>({
+  kind: 'service',
+  description: 'services and host groups',
+  facts: serviceFacts,
+  routes: [],
+  apply: (state, fact, at) => {
+    applyServiceFact(state, fact, at);
+    return undefined;
+  },
+});
+
+function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: FactApplyContext): void {
+  switch (fact.type) {
+    case 'serviceWritten':
+      return setService(state, fact.name, serviceRecordCodec.encode(fact));
+    case 'serviceDeleted':
+      return setService(state, fact.name, undefined);
+    case 'hostGroupWritten':
+      return state.put(hostGroupPrefix + fact.name, hostGroupCodec.encode(fact));
+    case 'hostGroupDeleted':
+      return state.delete(hostGroupPrefix + fact.name);
+    case 'serviceTokensRevoked': {
+      state.put(revocationPrefix + fact.name, tokenRevocationCodec.encode({ revokedMs: timeMs }));
+      state.wake(revocationPrefix + fact.name, timeMs + revocationLifetimeMs);
+      const scan = readTokenScan(state, fact.loginMount);
+      state.put(
+        scanPrefix + fact.loginMount,
+        tokenScanCodec.encode({ after: scan?.after ?? '', repeats: scan !== undefined }),
+      );
+      return state.wake(scanPrefix + fact.loginMount, timeMs);
+    }
+    case 'tokenScanAdvanced': {
+      const key = scanPrefix + fact.loginMount;
+      const { repeats = false } = readTokenScan(state, fact.loginMount) ?? {};
+      if (fact.after === '' && !repeats) return remove(state, key);
+      state.put(key, tokenScanCodec.encode({ after: fact.after, repeats: repeats && fact.after !== '' }));
+      return state.wake(key, timeMs);
+    }
+    case 'revocationExpired':
+      return remove(state, revocationPrefix + fact.name);
+    default:
+      return fact satisfies never;
+  }
+}
+
+function remove(state: WritableState, key: string): void {
+  state.delete(key);
+  state.wake(key, undefined);
+}
+
+function setService(state: WritableState, name: string, record: Uint8Array | undefined): void {
+  const key = servicePrefix + name;
+  const added = Number(record !== undefined) - Number(state.get(key) !== undefined);
+  if (added !== 0) state.put(serviceCountKey, encodeCounter(readCounter(state.get(serviceCountKey)) + added));
+  if (record === undefined) state.delete(key);
+  else state.put(key, record);
+}

@@ -1,0 +1,46 @@
+// The keys and records of a namespace's service mount.
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import {
+  type HostGroup,
+  hostGroupCodec,
+  type ServiceRecord,
+  serviceRecordCodec,
+  type TokenScan,
+  tokenRevocationCodec,
+  tokenScanCodec,
+} from './facts.generated.ts';
+
+type Reader = Pick<ReadableState, 'get'>;
+
+export const servicePrefix = 'service/';
+export const serviceCountKey = 'service-count';
+export const hostGroupPrefix = 'group/';
+/** Prefix of the revocations, by service. Each key also names the timer that removes it. */
+export const revocationPrefix = 'revoked/';
+/** Prefix of the token scans, by auth mount. Each key also names the timer that continues it. */
+export const scanPrefix = 'scan/';
+
+const decodeService = memoizeParser(serviceRecordCodec.decode);
+const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
+const decodeRevocation = memoizeParser(tokenRevocationCodec.decode);
+
+export function readServiceRecord(state: Reader, name: string): ServiceRecord | undefined {
+  const stored = state.get(servicePrefix + name);
+  return stored === undefined ? undefined : decodeService(stored);
+}
+
+export function readHostGroup(state: Reader, name: string): HostGroup | undefined {
+  const stored = state.get(hostGroupPrefix + name);
+  return stored === undefined ? undefined : decodeHostGroup(stored);
+}
+
+export function readTokenScan(state: Reader, loginMount: string): TokenScan | undefined {
+  const stored = state.get(scanPrefix + loginMount);
+  return stored === undefined ? undefined : tokenScanCodec.decode(stored);
+}
+
+/** Returns the cluster time up to which a service's tokens are revoked, if a token that old may still exist. */
+export function readRevokedMs(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): number | undefined {
+  return readTimedRecord(state, revocationPrefix + name, decodeRevocation, ['revokedMs'])?.revokedMs;
+}

@@ -1,0 +1,165 @@
+import type { Call, EncodedDecision, Operation } from '@lockstep/contract/engine';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import { LogIndex, type MountId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { ReadableState, WritableState } from '@lockstep/contract/state';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { mountsKey } from '@lockstep/engine-system/keys';
+import { buildEventFacts } from '../../apply/event-facts.ts';
+import type { Host } from '../../request/host.ts';
+import type { ResolvedMount } from '../../request/resolution.ts';
+import { resolveMount } from '../../request/resolve-mount.ts';
+import { getCallScope, type Scope } from '../../request/scope.ts';
+
+interface Change {
+  readonly operation: Operation;
+  readonly path: string;
+  readonly data: JsonObject;
+  readonly mount: ResolvedMount;
+  readonly reply: JsonObject;
+}
+
+/**
+ * Runs the handlers of other routes as part of one request, and collects their facts for that request's transaction.
+ *
+ * No policy applies, so the caller must authorize each change. The handlers see the request's caller, and its decision
+ * depends on every key that they read. A handler reads the keys that earlier ones have written, but does not list them.
+ */
+export class NestedRequests {
+  readonly host: Host;
+  readonly call: Call;
+  readonly scope: Scope;
+  readonly #facts: ParentFact[] = [];
+  readonly #changes: Change[] = [];
+  readonly #written = new Map<MountId, Map<string, Uint8Array | undefined>>();
+
+  constructor(host: Host, call: Call) {
+    this.host = host;
+    this.call = call;
+    this.scope = getCallScope(call);
+    // The paths must still lead to the same mounts at the commit.
+    host.state(this.scope.mounts.system).version(mountsKey);
+  }
+
+  /** The paths that were written or deleted so far. */
+  get changedPaths(): readonly string[] {
+    return this.#changes.map(({ path }) => path);
+  }
+
+  /** Returns the data at an API path, or undefined if the object or its mount does not exist. */
+  async read(path: string): Promise<JsonObject | undefined> {
+    try {
+      return (await this.#run('read', path, {})).reply;
+    } catch (error) {
+      if (error instanceof LockstepError && error.code === 'not-found') return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns the reply's data. The route must neither issue a lease or token, nor change an external system. */
+  write(path: string, data: JsonObject): Promise<JsonObject> {
+    return this.#change('write', path, data);
+  }
+
+  async delete(path: string): Promise<void> {
+    await this.#change('delete', path, {});
+  }
+
+  /** Adds a fact that no handler returned. */
+  record(mount: MountId, fact: Uint8Array): void {
+    this.#facts.push({ mount, factVersion: this.call.factVersion, fact });
+  }
+
+  /**
+   * Audits the changes, and returns the facts for `Decision.parentFacts`. Call it once, when nothing can refuse the request
+   * any more. The lines precede the commit, so that no recorded fact lacks one. Their `x-correlation-id` is the request's ID.
+   */
+  async finish(): Promise<readonly ParentFact[]> {
+    const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {}, from, random } = this.call;
+    const audit = async ({ mount, reply, ...request }: Change): Promise<void> => {
+      const lines = this.host.audit.begin({
+        ...request,
+        scope: this.scope,
+        token: undefined,
+        remoteAddress: from?.address ?? '',
+        transport: 'autopilot',
+        requestId: generateUuid(random),
+        headerValues: (name) => (name === 'x-correlation-id' && from?.requestId !== undefined ? [from.requestId] : []),
+      });
+      await lines.request({ caller: { accessor, displayName, policies, entityId }, mount });
+      await lines.response({ data: reply });
+    };
+    await Promise.all(this.#changes.map(audit));
+    return this.#facts;
+  }
+
+  async #change(operation: Operation, path: string, data: JsonObject): Promise<JsonObject> {
+    const { mount, decision, reply } = await this.#run(operation, path, data);
+    const { facts = [], expects = [], events, effect, lease, login, builtIn, refusal } = decision;
+    assert((effect ?? lease ?? login ?? builtIn ?? refusal) === undefined, 'a nested request must only record facts');
+    const { view, engine } = mount;
+    const { now: timeMs, factVersion } = this.call;
+    // The transaction carries only the expectations that follow from reads.
+    for (const { key } of expects) this.host.state(view.id).version(key);
+    const state = this.#getWritableState(view.id);
+    for (const fact of facts) {
+      this.record(view.id, fact);
+      engine.apply(state, fact, { index: LogIndex(0), timeMs, factVersion });
+    }
+    this.#facts.push(...buildEventFacts(view, events, factVersion));
+    this.#changes.push({ operation, path, data, mount, reply });
+    return reply;
+  }
+
+  async #run(
+    operation: Operation,
+    path: string,
+    data: JsonObject,
+  ): Promise<{ readonly mount: ResolvedMount; readonly decision: EncodedDecision; readonly reply: JsonObject }> {
+    const mount = resolveMount(this.host, this.scope, operation, path);
+    const found = mount?.routes.find(operation, mount.relativePath);
+    if (mount === undefined || found?.kind !== 'found')
+      throw new LockstepError('not-found', `no mount serves the path "${path}"`);
+    const { route, parameters } = found.match;
+    const { now, signal, from, caller } = this.call;
+    const call = this.host.createInternalCall(mount.view, now, signal, from);
+    const state = this.#getReadableState(mount.view.id);
+    const { values } = parseFields(route.fields, data, parameters);
+    const decision = await route.handle({ ...call, state, caller }, values as never);
+    assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
+    return { mount, decision, reply: decision.reply.data ?? {} };
+  }
+
+  #getReadableState(mount: MountId): ReadableState {
+    const [state, written] = [this.host.state(mount), this.#written.get(mount)];
+    if (written === undefined) return state;
+    const version = (key: string): number => {
+      const stored = state.version(key);
+      if (!written.has(key)) return stored;
+      return written.get(key) === undefined ? 0 : stored + 1;
+    };
+    return {
+      get: (key) => (version(key) === 0 ? undefined : (written.get(key) ?? state.get(key))),
+      version,
+      rewoundMs: (key) => (written.has(key) ? 0 : state.rewoundMs(key)),
+      keys: state.keys,
+    };
+  }
+
+  #getWritableState(mount: MountId): WritableState {
+    const state = ignoreConflicts(this.host.state(mount), 'the facts are applied again at the commit');
+    const written = this.#written.get(mount) ?? new Map<string, Uint8Array | undefined>();
+    this.#written.set(mount, written);
+    return {
+      get: (key) => (written.has(key) ? written.get(key) : state.get(key)),
+      rewoundMs: (key) => (written.has(key) ? 0 : state.rewoundMs(key)),
+      put: (key, value) => void written.set(key, value),
+      delete: (key) => void written.set(key, undefined),
+      wake: () => undefined,
+      setCondition: () => undefined,
+    };
+  }
+}

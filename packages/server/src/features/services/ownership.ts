@@ -1,0 +1,115 @@
+// The rules that keep a team from gaining access through a service. See "No escalation" in docs/design/services.md.
+import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
+import { findGroupByName, resolveDescendantGroups, toMetadataMap } from '@lockstep/auth/identity/read-identity';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Acl } from '@lockstep/policy/acl';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
+import type { AclRequestPath } from '@lockstep/policy/policy-path';
+import { findNeedObstacle } from '@lockstep/service/allows-need';
+import { getServicePath } from '@lockstep/service/names';
+import type { Need } from '@lockstep/service/needs';
+import { ServiceError } from '@lockstep/service/service-error';
+import type { Permissions, PermissionSource } from '../../request/authenticate.ts';
+import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
+import { resolveMount } from '../../request/resolve-mount.ts';
+import { getCallScope, type Scope } from '../../request/scope.ts';
+import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+
+/** Reports whether a caller is in a group of the namespace, directly or through other groups. */
+export function isMemberOf(
+  host: Pick<StateReader, 'state'>,
+  scope: Scope,
+  { grants }: Permissions,
+  group: string,
+): boolean {
+  const id = findGroupByName(host.state(scope.mounts.identity), group)?.id;
+  const grant = grants.find((one) => one.scope.id === scope.id && one.lacksMfa !== true);
+  return grant?.identity?.groups.some((one) => one.id === id) === true;
+}
+
+/** @throws {ServiceError} `denied` unless the caller is a member of `owner`, or has `sudo`. */
+export function requireMembership(host: TokenVerifier, call: Call, service: string, owner: string): void {
+  if (isMemberOf(host, getCallScope(call), requirePermissions(host, call), owner) || call.caller?.hasSudo === true)
+    return;
+  const rule = `is the group "${owner}", and you are not a member; ask a member, or use a token with sudo on ${getServicePath(service)}`;
+  throw new ServiceError(service, ['owner'], rule, 'denied');
+}
+
+/** @throws {ServiceError} `denied` unless the caller has each need. */
+export function requireCallerHasNeeds(host: Authorizer, call: Call, service: string, needs: readonly Need[]): void {
+  const scope = getCallScope(call);
+  const { acl, grants } = requirePermissions(host, call);
+  // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
+  const layers = grants.map((grant) =>
+    combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path),
+  );
+  for (const need of needs) {
+    const target = resolveTarget(host, scope, need);
+    const isUnconstrained = layers.some((layer) => findNeedObstacle(layer, target, need.capability) === undefined);
+    const obstacle = findNeedObstacle(acl, target, need.capability) ?? (isUnconstrained ? undefined : 'constrained');
+    if (obstacle !== undefined)
+      throw new ServiceError(service, need.keyPath, describeObstacle(need, obstacle, 'your token'), 'denied');
+  }
+}
+
+/** Returns an error for each need that the group `owner` lacks, or one error if there is no such group. */
+export function listOwnerViolations(
+  host: MountRouter & PermissionSource,
+  scope: Scope,
+  { name, owner, needs }: { readonly name: string; readonly owner: string; readonly needs: readonly Need[] },
+): readonly ServiceError[] {
+  const acl = findGroupAcl(host, scope, owner);
+  if (typeof acl === 'string') return [new ServiceError(name, ['owner'], `is the group "${owner}", ${acl}`)];
+  return needs.flatMap((need) => {
+    const obstacle = findNeedObstacle(acl, resolveTarget(host, scope, need), need.capability);
+    if (obstacle === undefined) return [];
+    return new ServiceError(name, need.keyPath, describeObstacle(need, obstacle, `the owner "${owner}"`), 'denied');
+  });
+}
+
+/**
+ * Returns what every member has through a group and its parents, or a clause that says why that is unknown. A template that
+ * depends on the member grants nothing, and its restrictions apply to every path that it could match.
+ */
+function findGroupAcl(host: PermissionSource, scope: Scope, name: string): Acl | string {
+  const state = host.state(scope.mounts.identity);
+  const group = findGroupByName(state, name);
+  if (group === undefined) return 'which does not exist';
+  const groups = [group, ...resolveDescendantGroups(state, [group.id]).groups];
+  if (groups.length > effectiveGroupsPerEntityMax) return `which is in more than ${effectiveGroupsPerEntityMax} groups`;
+  const policies = [...new Set(groups.flatMap((one) => one.policies))].filter((one) => one !== rootPolicyName).sort();
+  return host.acls.compile(scope.id, host.state(scope.mounts.policy), policies).forIdentity({
+    entity: undefined,
+    groups: groups.map((one) => ({ id: one.id, name: one.name, metadata: toMetadataMap(one.metadata) })),
+    isPartial: true,
+  });
+}
+
+function requirePermissions(host: TokenVerifier, call: Call): Permissions {
+  const permissions = resolveCallerPermissions(host, call, getCallScope(call));
+  if (permissions === undefined) throw new LockstepError('denied', 'only a token of this cluster can change a service');
+  return permissions;
+}
+
+/** Returns a need's path as the ACL sees it in a real request. */
+function resolveTarget(host: MountRouter, scope: Scope, { apiPath: path, capability }: Need): AclRequestPath {
+  const operation = capability === 'read' ? 'read' : 'write';
+  const mount = resolveMount(host, scope, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  if (mount === undefined || found?.kind !== 'found') return { path };
+  return canonicalizeRequestTarget({ operation, path, data: {} }, mount.view.path, found.match);
+}
+
+function describeObstacle(
+  { capability, apiPath }: Need,
+  obstacle: 'not-allowed' | 'constrained',
+  holder: string,
+): string {
+  const needed = `needs "${capability}" on "${apiPath}"`;
+  return obstacle === 'not-allowed'
+    ? `${needed}, which ${holder} does not have; ask an administrator to grant it`
+    : `${needed}, which ${holder} has only with constraints that a service cannot keep; ask an administrator for a rule without them`;
+}

@@ -1,0 +1,102 @@
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import type {
+  HostGroupList,
+  Service,
+  ServiceDefinition,
+  ServiceDelivery,
+  ServiceList,
+} from '@lockstep/contract/service-reports';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { servicesPerNamespaceMax } from '@lockstep/service/limits';
+import { getServicePath } from '@lockstep/service/names';
+import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { hostGroupPrefix, readHostGroup, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
+import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import { getCallScope, type Scope } from '../../request/scope.ts';
+import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+import { listDerivedPaths } from './derived-objects.ts';
+import { isMemberOf } from './ownership.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+/** A service's record, with its JSON parsed. */
+export interface StoredService extends ServiceRecord {
+  readonly definition: ServiceDefinition;
+  readonly delivery: ServiceDelivery;
+}
+
+export function readService(host: Reader, scope: Scope, name: string): StoredService | undefined {
+  const record = readServiceRecord(host.state(scope.mounts.service), name);
+  return record && toStoredService(record);
+}
+
+export function toStoredService(record: ServiceRecord): StoredService {
+  return { ...record, definition: JSON.parse(record.definitionJson), delivery: JSON.parse(record.deliveryJson) };
+}
+
+/** @throws {LockstepError} `not-found` */
+export function requireService(host: Reader, scope: Scope, name: string): StoredService {
+  const service = readService(host, scope, name);
+  if (service === undefined) throw new LockstepError('not-found', `service "${name}" does not exist`);
+  return service;
+}
+
+/** Returns the names of a namespace's services that follow `after`, in order. */
+export function listServiceNames(host: Reader, scope: Scope, after = ''): Promise<readonly string[]> {
+  return listPage(host.state(scope.mounts.service), servicePrefix, { after, limit: 0 }, servicesPerNamespaceMax);
+}
+
+export function formatService(host: Reader, scope: Scope, service: StoredService): Service {
+  const { name, definition, version, updatedMs, derived, delivery } = service;
+  const time = new Date(updatedMs).toISOString();
+  return {
+    name,
+    ...definition,
+    version,
+    updated_time: time,
+    derived: listDerivedPaths(host, scope, derived),
+    delivery,
+  };
+}
+
+/**
+ * Lists the services that the caller can read. The list needs no capability of its own, because a team's rule, such as
+ * `sys/services/shop-*`, does not match its path. A `deny` rule for that path still applies.
+ */
+export async function listServices(
+  host: TokenVerifier,
+  call: Call,
+  { after, limit }: PageRequest,
+): Promise<ServiceList> {
+  const scope = getCallScope(call);
+  const permissions = call.caller && resolveCallerPermissions(host, call, scope);
+  if (permissions === undefined || permissions.acl.findEffectiveRule(getServicePath(''))?.isDeny === true)
+    throw new LockstepError('denied', 'permission denied');
+  const seesAll = permissions.acl.allowsSudo(getServicePath(''));
+  const given = { parameters: {}, wrapSeconds: undefined };
+  const isVisible = (name: string): boolean => seesAll || permissions.acl.allows(getServicePath(name), 'read', given);
+  const names = (await filterYielding(await listServiceNames(host, scope, after), isVisible)).slice(
+    0,
+    limit || undefined,
+  );
+  const entries = await mapYielding(names, (name) => {
+    const service = readService(host, scope, name);
+    if (service === undefined) return [];
+    const { owner, runs_on, version, updated_time } = formatService(host, scope, service);
+    return [
+      [name, { owner, runs_on, version, updated_time, is_own: isMemberOf(host, scope, permissions, owner) }] as const,
+    ];
+  });
+  return { keys: entries.flat().map(([name]) => name), key_info: Object.fromEntries(entries.flat()) };
+}
+
+export async function listHostGroups(host: Reader, call: Call, page: PageRequest): Promise<HostGroupList> {
+  const keys = await listPage(call.state, hostGroupPrefix, page, 2 * servicesPerNamespaceMax);
+  const entries = await mapYielding(keys, (name) => {
+    const { services = [], derived = [] } = readHostGroup(call.state, name) ?? {};
+    return [name, { services, derived: listDerivedPaths(host, getCallScope(call), derived) }] as const;
+  });
+  return { keys, key_info: Object.fromEntries(entries) };
+}

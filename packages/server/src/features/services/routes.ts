@@ -1,0 +1,101 @@
+// START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
+import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
+import { bodyField, booleanField, listField, objectField, refuseNull, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
+import { peersMax } from '@lockstep/service/limits';
+import { parseDefinition } from '@lockstep/service/parse-definition';
+import { serviceEngine } from '../../apply/services/engine.ts';
+import { type ServiceFact, serviceFacts } from '../../apply/services/facts.generated.ts';
+import { servicePrefix } from '../../apply/services/records.ts';
+import type { Host } from '../../request/host.ts';
+import { getCallScope } from '../../request/scope.ts';
+import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
+import { runRevocationTimer } from './revoke-tokens.ts';
+import { deleteService, writeService } from './write-service.ts';
+
+const route = createRouteFactory<ServiceFact>();
+const name = textField({ description: 'Name of the service', required: true, max: 256 });
+
+const writeFields = {
+  name,
+  owner: textField({ description: 'Name of the identity group that owns the service' }),
+  runs_on: objectField({
+    description: 'Where the service runs: hosts, kubernetes, github or gitlab, and optionally mount',
+  }),
+  env: objectField({ description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' }),
+  files: objectField({ description: "Maps a file's name to its source and format" }),
+  peers: listField({ description: 'Services that may call this one', max: peersMax }),
+  dry_run: refuseNull(booleanField({ description: 'Change nothing, and return the derived objects', default: false })),
+  body: bodyField({ description: 'The definition. Any other key is an error' }),
+};
+
+/** Returns the routes. They use the state of the namespace's service mount. */
+export function createServiceRoutes(host: Host, diagnosisRoutes: readonly Route<never>[]): Engine {
+  return defineEngine<ServiceFact>({
+    kind: serviceEngine.kind,
+    description: serviceEngine.description,
+    facts: serviceFacts,
+    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...diagnosisRoutes],
+    due: (call, key) => runRevocationTimer(host, call, key),
+    timers: [{ prefix: '', class: 'exempt' }],
+    apply: () => {
+      throw new Error('services are applied by the service engine');
+    },
+  });
+}
+
+function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'services/:name',
+      summary: 'Create or replace a service, with its policy and roles',
+      fields: writeFields,
+      exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
+      handle: (call, { name: service, dry_run: isDryRun, body, ...definition }) => {
+        requireFactVersion(call, serviceFactVersion, 'a service');
+        const unknown = { ...body, name: undefined, dry_run: undefined };
+        return writeService(host, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
+      },
+    }),
+    route({
+      operation: 'delete',
+      path: 'services/:name',
+      summary: 'Delete a service with its policy and roles, and revoke its tokens',
+      fields: { name },
+      isPriority: true,
+      handle: (call, fields) => deleteService(host, call, fields.name),
+    }),
+  ];
+}
+
+function createReadRoutes(host: Host): readonly Route<ServiceFact>[] {
+  return [
+    route({
+      operation: 'read',
+      path: 'services/:name',
+      summary: 'Read a service, and what is delivered to it',
+      fields: { name },
+      handle: (call, fields) => {
+        const scope = getCallScope(call);
+        return { reply: { data: formatService(host, scope, requireService(host, scope, fields.name)) } };
+      },
+    }),
+    route({
+      operation: 'list',
+      path: 'services',
+      summary: 'List the services that the token can read',
+      fields: listPageFields,
+      isPublic: true,
+      handle: async (call, page) => ({ reply: { data: await listServices(host, call, page) } }),
+    }),
+    route({
+      operation: 'list',
+      path: 'host-groups',
+      summary: 'List the host groups, with their services, policies and roles',
+      fields: listPageFields,
+      handle: async (call, page) => ({ reply: { data: await listHostGroups(host, call, page) } }),
+    }),
+  ];
+}

@@ -1,0 +1,155 @@
+// Creates, replaces and deletes a service together with its derived objects.
+import { isDeepStrictEqual } from 'node:util';
+import { readCounter } from '@lockstep/contract/counter';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { ServiceDryRun } from '@lockstep/contract/service-reports';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
+import { servicesPerNamespaceMax } from '@lockstep/service/limits';
+import { getLoginMount } from '@lockstep/service/login-role';
+import { listNeeds } from '@lockstep/service/needs';
+import type { ParsedService } from '@lockstep/service/parse-definition';
+import { ServiceError } from '@lockstep/service/service-error';
+import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
+import { serviceCountKey } from '../../apply/services/records.ts';
+import type { Host } from '../../request/host.ts';
+import { findNameViolation } from './certificate-names.ts';
+import { deleteObjects, reconcileObjects } from './derived-objects.ts';
+import { createMountFinder, loadEnvironment } from './environment.ts';
+import { addHostedService, removeHostedService } from './host-groups.ts';
+import { NestedRequests } from './nested-requests.ts';
+import { listOwnerViolations, requireCallerHasNeeds, requireMembership } from './ownership.ts';
+import { formatService, readService, type StoredService, toStoredService } from './read-services.ts';
+
+/**
+ * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
+ *
+ * @param isDryRun - True to run every check, and return the derived objects instead of recording them.
+ * @throws {ServiceError}
+ */
+export async function writeService(
+  host: Host,
+  call: Call,
+  service: ParsedService,
+  { isDryRun }: { readonly isDryRun: boolean },
+): Promise<Decision<ServiceFact>> {
+  const { name, definition } = service;
+  const requests = new NestedRequests(host, call);
+  const before = readService(host, requests.scope, name);
+  for (const owner of new Set([before?.definition.owner ?? definition.owner, definition.owner]))
+    requireMembership(host, call, name, owner);
+  if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)
+    throw new ServiceError(
+      name,
+      [],
+      `exceeds the limit of ${servicesPerNamespaceMax} services in a namespace`,
+      'failed-precondition',
+    );
+  const expansion = await expandIfAllowed(requests, service);
+  const derived = await reconcileObjects(
+    requests,
+    expansion.objects,
+    before?.derived ?? [],
+    ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
+  );
+  await updateHostGroups(requests, service, expansion, before);
+  if (isDryRun) {
+    const objects = expansion.objects.map(({ path, data }) => ({ path, data }));
+    return { reply: { data: { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun } };
+  }
+  const record = { ...buildRecord(requests, service, expansion, before), derived };
+  const reply = { data: formatService(host, requests.scope, toStoredService(record)) };
+  const parentFacts = await requests.finish();
+  const isUnchanged =
+    before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
+  if (isUnchanged && parentFacts.length === 0) return { reply };
+  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
+  const facts = [{ type: 'serviceWritten', ...record } as const, ...(hasMoved ? [buildRevocation(before)] : [])];
+  return { facts, parentFacts, events: [buildEvent('write', name)], reply };
+}
+
+/** Deletes a service and its derived objects, and revokes its tokens. Succeeds if the service does not exist. */
+export async function deleteService(host: Host, call: Call, name: string): Promise<Decision<ServiceFact>> {
+  const requests = new NestedRequests(host, call);
+  const service = readService(host, requests.scope, name);
+  if (service === undefined) return { reply: {} };
+  const { owner, runs_on: place } = service.definition;
+  requireMembership(host, call, name, owner);
+  await deleteObjects(requests, service.derived);
+  if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
+  return {
+    facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
+    parentFacts: await requests.finish(),
+    events: [buildEvent('delete', name)],
+    reply: {},
+  };
+}
+
+/** The policies are checked before the roles are read, so that an error says nothing about a role that the caller cannot use. */
+async function expandIfAllowed(requests: NestedRequests, service: ParsedService): Promise<ServiceExpansion> {
+  const { host, call, scope } = requests;
+  const { name, definition } = service;
+  const needs = listNeeds(service, createMountFinder(host, scope));
+  const [violation] = listOwnerViolations(host, scope, { name, owner: definition.owner, needs });
+  if (violation !== undefined) throw violation;
+  requireCallerHasNeeds(host, call, name, needs);
+  for (const need of needs) {
+    const rule = need.kind === 'certificate' ? findNameViolation(host, scope, need) : undefined;
+    if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
+  }
+  return expandService(service, await loadEnvironment(requests, needs));
+}
+
+async function updateHostGroups(
+  requests: NestedRequests,
+  { name, definition: { runs_on: place } }: ParsedService,
+  { watched, pkiMounts }: ServiceExpansion,
+  before: StoredService | undefined,
+): Promise<void> {
+  const group = 'hosts' in place ? place.hosts : undefined;
+  const oldPlace = before?.definition.runs_on;
+  if (oldPlace !== undefined && 'hosts' in oldPlace && oldPlace.hosts !== group)
+    await removeHostedService(requests, oldPlace.hosts, name);
+  if (group === undefined) return;
+  await addHostedService(requests, group, { name, watched, pkiMounts }).catch((error: unknown) => {
+    if (!(error instanceof LockstepError) || error.code !== 'failed-precondition') throw error;
+    throw new ServiceError(name, ['runs_on', 'hosts'], `is refused, because ${error.message}`, error.code);
+  });
+}
+
+function buildRecord(
+  { host, call, scope }: NestedRequests,
+  { name, definition }: ParsedService,
+  { delivery, watched, pkiMounts }: ServiceExpansion,
+  before: StoredService | undefined,
+): Omit<ServiceRecord, 'derived'> {
+  const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
+  const loginMount = findMountByPath(host.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
+  assert(loginMount !== undefined, 'the expansion checks the auth method');
+  const isSame = before?.definitionJson === definitionJson && before.deliveryJson === deliveryJson;
+  return {
+    name,
+    definitionJson,
+    deliveryJson,
+    version: (before?.version ?? 0) + Number(!isSame),
+    createdMs: before?.createdMs ?? call.now,
+    updatedMs: isSame ? before.updatedMs : call.now,
+    watched,
+    pkiMounts,
+    loginMount,
+  };
+}
+
+const buildRevocation = ({ name, loginMount }: ServiceRecord): ServiceFact => ({
+  type: 'serviceTokensRevoked',
+  name,
+  loginMount,
+});
+
+const buildEvent = (action: 'write' | 'delete', name: string): EngineEvent => ({
+  type: `service/${action}`,
+  path: `services/${name}`,
+  metadata: { name },
+});

@@ -1,0 +1,42 @@
+// Refuses the credentials of a service that has since been deleted or has moved. See docs/design/services.md.
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
+import type { LoginGrant, MountView } from '@lockstep/contract/engine';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import { getServicePolicyName, serviceRolePrefix } from '@lockstep/service/names';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { readRevokedMs } from '../apply/services/records.ts';
+import type { StateReader } from './host-interfaces.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+/** Reports whether a token is revoked with its service. Such a token is invalid at once, although it is deleted later. */
+export function isRevokedWithService(host: Reader, token: Token): boolean {
+  const revokedMs = findRevokedMs(host, getTokenNamespace(token), token.loginRole, token.policies);
+  return revokedMs !== undefined && token.createdMs <= revokedMs;
+}
+
+/** Reports whether a login presents an SVID from before its service's revocation. An SVID's link to its ID has its time. */
+export function hasRevokedSvid(
+  host: Pick<StateReader, 'state' | 'time'>,
+  mount: MountView,
+  grant: LoginGrant,
+): boolean {
+  const { role = '', tokenSettings, alias, provenance = [] } = grant;
+  const revokedMs = findRevokedMs(host, mount.namespace, role, tokenSettings.policies);
+  if (revokedMs === undefined || alias === undefined) return false;
+  const id = deriveLoginPrincipal(mount, alias.name);
+  return provenance.some(({ principal, timeMs }) => principal === id && timeMs <= revokedMs + host.time.offsetMs);
+}
+
+function findRevokedMs(
+  host: Reader,
+  namespace: NamespaceId,
+  role: string,
+  policies: readonly string[],
+): number | undefined {
+  if (!role.startsWith(serviceRolePrefix)) return undefined;
+  const name = role.slice(serviceRolePrefix.length);
+  if (!policies.includes(getServicePolicyName(name))) return undefined;
+  return readRevokedMs(host.state(getNamespaceMounts(namespace).service), name);
+}

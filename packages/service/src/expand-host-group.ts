@@ -1,0 +1,80 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { DerivedObject } from './derived-object.ts';
+import { findMountType, type ServiceEnvironment } from './environment.ts';
+import type { ServiceExpansion } from './expand-service.ts';
+import { optionalHostRulesBytesMax, servicesPerHostGroupMax, tokenTtlSeconds } from './limits.ts';
+import { appRoleMount, getHostGroupRoleName, getServiceIdPath, getServicePath, spiffeMount } from './names.ts';
+import {
+  formatEventRules,
+  formatMintRules,
+  formatPkiReportRule,
+  formatRule,
+  spiffeReportRule,
+  subscribeRule,
+} from './policy-rules.ts';
+import { findSpiffeSettings, missingSpiffeRule } from './spiffe-settings.ts';
+
+/** A service that runs on a group's hosts. */
+export interface HostedService extends Pick<ServiceExpansion, 'watched' | 'pkiMounts'> {
+  readonly name: string;
+}
+
+const keyPath = ['runs_on', 'hosts'];
+
+/**
+ * Returns the policy, AppRole and SPIFFE role of a host group. A group without services has no SPIFFE role.
+ *
+ * @throws {LockstepError} `failed-precondition` if a mount is missing, or the group has too many services.
+ */
+export function expandHostGroup(
+  group: string,
+  services: readonly HostedService[],
+  environment: ServiceEnvironment,
+): readonly DerivedObject[] {
+  const refuse = (rule: string): never => {
+    throw new LockstepError('failed-precondition', `host group "${group}" ${rule}`);
+  };
+  if (findMountType(environment, appRoleMount) !== 'approle')
+    refuse(`needs an auth method of type approle at ${appRoleMount}`);
+  if (services.length > servicesPerHostGroupMax)
+    refuse(`can have at most ${servicesPerHostGroupMax} services; divide its hosts into several groups`);
+  const name = getHostGroupRoleName(group);
+  const login = {
+    token_policies: [name],
+    token_period: tokenTtlSeconds,
+    token_type: 'service',
+    alias_from_metadata: 'host',
+  };
+  const objects: readonly DerivedObject[] = [
+    deriveHostGroupPolicy(group, services),
+    { kind: 'approle', path: `${appRoleMount}role/${name}`, data: login, keyPath },
+  ];
+  if (services.length === 0) return objects;
+  const data = {
+    template: getServiceIdPath('{{workload.name}}'),
+    allowed_workloads: services.map((service) => service.name).sort(),
+    ...(findSpiffeSettings(environment) ?? refuse(missingSpiffeRule)).lifetimes,
+  };
+  return [...objects, { kind: 'spiffe-role', path: `${spiffeMount}role/${name}`, data, keyPath }];
+}
+
+/** Returns the policy of a host group. It allows no secret to be read. */
+export function deriveHostGroupPolicy(group: string, services: readonly HostedService[]): DerivedObject {
+  const name = getHostGroupRoleName(group);
+  const sorted = services.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  let bytes = 0;
+  const optional = new Set([
+    ...sorted.flatMap(({ pkiMounts }) => pkiMounts.map(formatPkiReportRule)),
+    ...sorted.flatMap(({ watched }) => watched.map((path) => formatEventRules(path))),
+  ]);
+  const policy = [
+    `# Derived from the services of the host group ${group}. Change their definitions instead of this policy.\n`,
+    formatRule('sys/hosts/self', ['read', 'update']),
+    subscribeRule,
+    spiffeReportRule,
+    services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`),
+    ...sorted.map((service) => formatEventRules({ apiPath: getServicePath(service.name), isListable: false })),
+    ...[...optional].filter((rules) => (bytes += rules.length) <= optionalHostRulesBytesMax),
+  ].join('');
+  return { kind: 'policy', path: `sys/policies/acl/${name}`, data: { policy }, keyPath };
+}

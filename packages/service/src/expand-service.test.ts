@@ -1,0 +1,196 @@
+import { parseFiles } from '@lockstep/agent/config/parse-files';
+import { parseSettings } from '@lockstep/agent/config/setting';
+import type { JsonObject } from '@lockstep/contract/json';
+import { type Acl, buildAcl } from '@lockstep/policy/acl';
+import { compilePolicy } from '@lockstep/policy/compile';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { findNeedObstacle } from './allows-need.ts';
+import type { DerivedObject } from './derived-object.ts';
+import type { ServiceEnvironment } from './environment.ts';
+import { expandHostGroup } from './expand-host-group.ts';
+import { expandService, type ServiceExpansion } from './expand-service.ts';
+import { parseDefinition } from './parse-definition.ts';
+import { ServiceError } from './service-error.ts';
+
+const mounts = {
+  'secret/': 'kv-v2',
+  'kv/': 'kv-v1',
+  'database/': 'database',
+  'pki/': 'pki',
+  'spiffe/': 'spiffe',
+  'auth/spiffe/': 'spiffe',
+  'auth/approle/': 'approle',
+  'auth/kubernetes/': 'kubernetes',
+  'auth/jwt/': 'jwt',
+};
+const objects: { readonly [path: string]: JsonObject } = {
+  'spiffe/config': { trust_domain: 'example.org' },
+  'pki/roles/web': { allow_any_name: true, max_ttl: 600, key_bits: 3072 },
+  'pki/roles/other': {},
+};
+
+function createEnvironment(without = ''): ServiceEnvironment {
+  const all = Object.entries(mounts).map(([path, type]) => ({ path, type }));
+  return {
+    findMount: (path) => all.find((mount) => mount.path !== without && path.startsWith(mount.path)),
+    readObject: (path) => objects[path],
+  };
+}
+
+const expand = (definition: object, without = ''): ServiceExpansion =>
+  expandService(
+    parseDefinition('orders', { owner: 'shop', runs_on: { hosts: 'web' }, ...definition }),
+    createEnvironment(without),
+  );
+const compile = (text: string): Acl => buildAcl([compilePolicy(text)]);
+const toAcl = ([policy]: readonly DerivedObject[]): Acl => compile(policy?.data['policy'] as string);
+const listGrants = (acl: Acl, capability: 'read' | 'update'): readonly string[] =>
+  acl
+    .rules()
+    .flatMap(({ pattern, capabilities }) => (capabilities.has(capability) ? pattern.text : []))
+    .sort();
+const certificate = { from: 'pki/issue/web', common_name: 'Orders.example.com', format: 'pem' };
+const pod = { runs_on: { kubernetes: 'shop/orders' } };
+
+describe('a service', () => {
+  test.each<[object, string, string]>([
+    [{ env: { A: 'none/a' } }, '', 'env.A names "none/a", but no secrets engine is mounted there'],
+    [{ env: { A: 'secret/data/a' } }, '', 'written without "data/"'],
+    [{ env: { A: 'database/config/a' } }, '', 'database/creds/ROLE'],
+    [{ env: { A: 'pki/issue/web' } }, '', 'request a certificate in files'],
+    [{ files: { a: { ...certificate, from: 'kv/issue/web' } } }, '', 'not a role of a PKI mount'],
+    [{ files: { a: { ...certificate, from: 'pki/issue/none' } } }, '', 'pki/roles/none, which does not exist'],
+    [{ files: { a: certificate, b: { ...certificate, from: 'pki/issue/other' } } }, '', 'use one role of a mount'],
+    [{ files: { a: { ...certificate, key_type: 'rsa-2048' } } }, '', 'accepts: rsa-3072, rsa-4096'],
+    [{ files: { a: { ...certificate, common_name: null, alt_names: 'a.test' } } }, '', 'needs a common_name'],
+    [{}, 'spiffe/', 'runs_on.hosts needs a SPIFFE secrets engine'],
+    [{ ...pod, peers: ['a'] }, 'spiffe/', 'peers needs a SPIFFE secrets engine'],
+    [{ ...pod, files: { a: { from: 'svid', format: 'pem' } } }, 'spiffe/', 'files.a needs a SPIFFE secrets engine'],
+    [{}, 'auth/spiffe/', 'needs an auth method of type spiffe at auth/spiffe/'],
+    [{ runs_on: { kubernetes: 'a/b', mount: 'jwt' } }, '', 'needs an auth method of type kubernetes at auth/jwt/'],
+  ])('is refused if it does not fit the namespace (%#)', (definition, without, message) => {
+    expect(() => expand(definition, without)).toThrow(message);
+  });
+
+  test('may use exactly its paths', () => {
+    const env = { A: 'secret/shop/a', B: 'kv/b#key', C: 'database/creds/c', D: 'database/static-creds/d' };
+    const acl = toAcl(expand({ env, files: { 'tls.pem': certificate } }).objects);
+    expect(listGrants(acl, 'read')).toEqual([
+      'database/creds/c',
+      'database/static-creds/d',
+      'kv/b',
+      'secret/data/shop/a',
+      'sys/events/subscribe/*',
+      'sys/services/orders',
+    ]);
+    expect(listGrants(acl, 'update')).toEqual([
+      'pki/issue/service-orders',
+      'pki/sign/service-orders',
+      'sys/leases/revoke/database/creds/c/*',
+    ]);
+    expect(acl.allowsEvent('kv/b', 'kv-v1/write')).toBe(true);
+    expect(acl.allows('kv/b/', 'list', { parameters: {}, wrapSeconds: undefined })).toBe(false);
+  });
+
+  test('delivers files that an agent accepts, from the narrowed role', () => {
+    const files = {
+      a: certificate,
+      b: { sources: { tls: { ...certificate, format: null }, db: 'kv/b' }, template: '{{ db.x }}' },
+    };
+    const { delivery, objects: derived } = expand({ ...pod, files, peers: ['cart'] });
+    const specs = parseFiles(parseSettings(JSON.stringify(delivery.files), 'files'), {
+      hasSpiffe: true,
+      hasTokenFile: true,
+    });
+    const request = { kind: 'certificate', mount: 'pki', role: 'service-orders', keyType: 'rsa-3072' };
+    expect(specs.flatMap(({ sources }) => sources)).toMatchObject([request, { path: 'kv/b' }, request]);
+    expect(derived.at(-1)?.data).toMatchObject({
+      allowed_domains: ['orders.example.com'],
+      allow_any_name: false,
+      max_ttl: 600,
+    });
+    expect(delivery.spiffe).toEqual({
+      id: 'spiffe://example.org/service/orders',
+      role: 'spiffe/role/service-orders',
+      peers: ['spiffe://example.org/service/cart'],
+    });
+    expect(expand(pod, 'spiffe/').delivery.spiffe).toBeNull();
+  });
+
+  test('is refused, or gains one path, whatever text the path has', () => {
+    const pieces = [
+      'a',
+      '/',
+      '.',
+      '*',
+      '+',
+      '"',
+      '\\',
+      '\n',
+      '{{',
+      '}}',
+      '${',
+      '#',
+      ' ',
+      '@',
+      '=',
+      ':',
+      '~',
+      'path',
+      'é',
+    ];
+    const common = listGrants(toAcl(expand({}).objects), 'read');
+    fc.assert(
+      fc.property(fc.string({ unit: fc.constantFrom(...pieces), maxLength: 5 }), (text) => {
+        try {
+          const acl = toAcl(expand({ env: { A: `secret/a${text}` } }).objects);
+          const [path] = `secret/data/a${text}`.split('#');
+          expect(listGrants(acl, 'read')).toEqual([path, ...common]);
+          expect(path).not.toMatch(/[*+{]/);
+        } catch (error) {
+          if (!(error instanceof ServiceError)) throw error;
+        }
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
+
+describe('a host group', () => {
+  test('can mint nothing without services', () => {
+    const derived = expandHostGroup('web', [], createEnvironment());
+    expect(derived.map(({ path }) => path)).toEqual(['sys/policies/acl/hosts-web', 'auth/approle/role/hosts-web']);
+    expect(listGrants(toAcl(derived), 'update')).toEqual(['spiffe/trust_bundle/report', 'sys/hosts/self']);
+  });
+
+  test.each([2, 200])(
+    'has a valid policy that reads no secret with 256 services and paths of %i characters',
+    (length) => {
+      const services = Array.from({ length: 257 }, (_, at) => ({
+        name: `${at}`.padStart(63, 's'),
+        watched: Array.from({ length: 64 }, (__, path) => ({
+          apiPath: `k/${at}/${`${path}`.padStart(length, 'p')}`,
+          isListable: true,
+        })),
+        pkiMounts: [],
+      }));
+      expect(() => expandHostGroup('web', services, createEnvironment())).toThrow('at most 256 services');
+      const acl = toAcl(expandHostGroup('web', services.slice(1), createEnvironment()));
+      expect(listGrants(acl, 'read')).toEqual(['sys/events/subscribe/*', 'sys/hosts/self']);
+      expect(services.filter(({ name }) => acl.allowsEvent(`sys/services/${name}`, 'service/write'))).toHaveLength(256);
+    },
+  );
+});
+
+test.each([
+  ['capabilities = ["read"]', undefined],
+  ['capabilities = ["read", "list", "subscribe"] subscribe_event_types = ["*"]', undefined],
+  ['capabilities = ["list"]', 'not-allowed'],
+  ['capabilities = ["deny"]', 'not-allowed'],
+  ['capabilities = ["read"] denied_parameters = { "version" = [] }', 'constrained'],
+  ['capabilities = ["read"] allowed_parameters = { "version" = [] }', 'constrained'],
+  ['capabilities = ["read"] min_wrapping_ttl = "1s"', 'constrained'],
+])('a rule with %s is the obstacle %s', (body, obstacle) => {
+  expect(findNeedObstacle(compile(`path "kv/*" { ${body} }`), { path: 'kv/a' }, 'read')).toBe(obstacle);
+});

@@ -1,0 +1,169 @@
+// START HERE: expands a definition into the objects that derive from it, and into what an agent delivers.
+import { parseBoolean } from '@lockstep/contract/fields';
+import type { ServiceDelivery, ServiceFile } from '@lockstep/contract/service-reports';
+import type { DerivedObject } from './derived-object.ts';
+import type { ServiceEnvironment } from './environment.ts';
+import { deriveLoginRole } from './login-role.ts';
+import {
+  getHostGroupRoleName,
+  getServiceIdPath,
+  getServicePath,
+  getServicePolicyName,
+  getServiceRoleName,
+  spiffeMount,
+} from './names.ts';
+import { type CertificateNeed, listNeeds, type Need } from './needs.ts';
+import type { ParsedService } from './parse-definition.ts';
+import { getNamedRolePath, listAcceptedKeyTypes, listCertificateNames, narrowPkiRole } from './pki-role.ts';
+import {
+  findWatchedPath,
+  formatEventRules,
+  formatMintRules,
+  formatPkiReportRule,
+  formatRule,
+  spiffeReportRule,
+  subscribeRule,
+  type WatchedPath,
+} from './policy-rules.ts';
+import { ServiceError } from './service-error.ts';
+import { findSpiffeSettings, missingSpiffeRule, type SpiffeSettings } from './spiffe-settings.ts';
+
+export interface ServiceExpansion {
+  readonly needs: readonly Need[];
+  /** The objects that belong to the service alone, starting with its policy. */
+  readonly objects: readonly DerivedObject[];
+  readonly delivery: ServiceDelivery;
+  /** The secrets whose events the service's hosts receive. */
+  readonly watched: readonly WatchedPath[];
+  /** The PKI mounts whose trust bundles the service's hosts report. */
+  readonly pkiMounts: readonly string[];
+}
+
+/**
+ * Expands a service. It does not check that the owner has the needs, or that a PKI role allows the names.
+ *
+ * @throws {ServiceError} If the namespace lacks a mount or a PKI role, or the definition does not fit them.
+ */
+export function expandService(service: ParsedService, environment: ServiceEnvironment): ServiceExpansion {
+  const { name, definition } = service;
+  const place = definition.runs_on;
+  const needs = listNeeds(service, environment);
+  const spiffe = requireSpiffeIfUsed(service, environment);
+  const role = `${spiffeMount}role/${'hosts' in place ? getHostGroupRoleName(place.hosts) : getServiceRoleName(name)}`;
+  const minting: readonly DerivedObject[] =
+    spiffe === undefined || 'hosts' in place
+      ? []
+      : [
+          {
+            kind: 'spiffe-role',
+            path: role,
+            data: { template: getServiceIdPath(name), ...spiffe.lifetimes },
+            keyPath: [],
+          },
+        ];
+  const certificates = needs.filter((need) => need.kind === 'certificate');
+  const pkiRoles = new Map(certificates.map((need) => [need, derivePkiRole(name, need, certificates, environment)]));
+  const pkiMounts = certificates.map(({ mount }) => mount);
+  const policy = [
+    `# Derived from the service ${name}. Change its definition instead of this policy.\n`,
+    formatEventRules({ apiPath: getServicePath(name), isListable: false }, ['read']),
+    subscribeRule,
+    ...needs.map((need) => formatNeedRules(name, need)),
+    ...minting.map(({ path }) => formatMintRules(path) + spiffeReportRule),
+    ...('hosts' in place ? [] : pkiMounts.map(formatPkiReportRule)),
+  ].join('');
+  const toId = (one: string): string => `spiffe://${spiffe?.trustDomain}${getServiceIdPath(one)}`;
+  const files = Object.entries(definition.files ?? {}).map(([key, file]) => [key, deliverFile(name, file, pkiRoles)]);
+  return {
+    needs,
+    objects: [
+      { kind: 'policy', path: `sys/policies/acl/${getServicePolicyName(name)}`, data: { policy }, keyPath: [] },
+      deriveLoginRole(service, environment),
+      ...minting,
+      ...pkiRoles.values(),
+    ],
+    delivery: {
+      env: definition.env ?? {},
+      files: Object.fromEntries(files),
+      spiffe: spiffe === undefined ? null : { id: toId(name), role, peers: (definition.peers ?? []).map(toId) },
+    },
+    watched: needs.flatMap((need) => findWatchedPath(need) ?? []),
+    pkiMounts,
+  };
+}
+
+function requireSpiffeIfUsed(service: ParsedService, environment: ServiceEnvironment): SpiffeSettings | undefined {
+  const spiffe = findSpiffeSettings(environment);
+  const { runs_on: place, peers } = service.definition;
+  const user =
+    ('hosts' in place ? ['runs_on', 'hosts'] : undefined) ??
+    (peers === undefined ? undefined : ['peers']) ??
+    service.sources.find(({ source }) => source.kind === 'svid')?.keyPath;
+  if (spiffe !== undefined || user === undefined) return spiffe;
+  throw new ServiceError(service.name, user, missingSpiffeRule, 'failed-precondition');
+}
+
+function derivePkiRole(
+  name: string,
+  need: CertificateNeed,
+  all: readonly CertificateNeed[],
+  environment: ServiceEnvironment,
+): DerivedObject {
+  const { keyPath, mount, requests } = need;
+  const refuse = (rule: string): never => {
+    throw new ServiceError(name, keyPath, rule);
+  };
+  const first = all.find((other) => other.mount === mount);
+  if (first !== need)
+    refuse(`names "${need.path}", but the service already uses "${first?.path}"; use one role of a mount`);
+  const named = environment.readObject(getNamedRolePath(need));
+  if (named === undefined) return refuse(`names the PKI role ${getNamedRolePath(need)}, which does not exist`);
+  const requiresCommonName = parseBoolean('require_cn', named['require_cn'] ?? true);
+  if (requiresCommonName && requests.some(({ commonName }) => commonName === ''))
+    refuse(`needs a common_name, because ${getNamedRolePath(need)} requires one`);
+  const data = narrowPkiRole(named, listCertificateNames(need));
+  return { kind: 'pki-role', path: `${mount}roles/${getServiceRoleName(name)}`, data, keyPath };
+}
+
+function formatNeedRules(name: string, need: Need): string {
+  if (need.kind === 'certificate') {
+    const issue = (action: string): string =>
+      formatRule(
+        `${need.mount}${action}/${getServiceRoleName(name)}`,
+        ['update'],
+        'denied_parameters = { "alt_names" = ["*@*"] }',
+      );
+    return issue('issue') + issue('sign');
+  }
+  const watched = findWatchedPath(need);
+  if (watched !== undefined) return formatEventRules(watched, ['read']);
+  const leases =
+    need.kind === 'dynamic-credential' ? formatRule(`sys/leases/revoke/${need.apiPath}/*`, ['update']) : '';
+  return formatRule(need.apiPath, ['read']) + leases;
+}
+
+/** Replaces the PKI roles of a file, or of one of its `sources`, and selects a key type that the role accepts. */
+function deliverFile(name: string, file: ServiceFile, roles: ReadonlyMap<Need, DerivedObject>): ServiceFile {
+  const { from, sources, key_type: given } = file;
+  if (isMapping(sources)) {
+    const entries = Object.entries(sources).map(([key, one]) => [
+      key,
+      isMapping(one) ? deliverFile(name, one, roles) : one,
+    ]);
+    return { ...file, sources: Object.fromEntries(entries) };
+  }
+  const [need, role] = [...roles].find(([{ path }]) => path === from) ?? [];
+  if (need === undefined || role === undefined) return file;
+  const accepted = listAcceptedKeyTypes(role.data);
+  const keyType = accepted.find((one) => one === (given ?? one));
+  if (keyType === undefined)
+    throw new ServiceError(
+      name,
+      need.keyPath,
+      `needs a key_type that "${need.path}" accepts: ${accepted.join(', ') || 'an agent has none'}`,
+    );
+  return { ...file, from: `${need.mount}issue/${getServiceRoleName(name)}`, key_type: keyType };
+}
+
+const isMapping = (value: ServiceFile[string] | undefined): value is ServiceFile =>
+  typeof value === 'object' && !Array.isArray(value);

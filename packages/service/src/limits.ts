@@ -1,0 +1,34 @@
+/** Maximum length of the name of a service or host group. It fits a DNS label. */
+export const nameLengthMax = 63;
+/** Maximum size of a definition in JSON. It equals the limit on the files of a CSI volume. */
+export const definitionBytesMax: number = 16 * 1024;
+/** Maximum entries of `env`, and of `files`. An agent writes at most 100 files for a workload. */
+export const entriesMax = 48;
+/** Maximum different paths of a service. Each needs rules in two policies. */
+export const needsMax = 64;
+/** Maximum length of a path in a definition. */
+export const pathLengthMax = 256;
+/** Maximum length of a key of `env`. A prefix also names a file. */
+export const variableNameLengthMax = 100;
+/** Maximum peers of a service. */
+export const peersMax = 256;
+/** Maximum services of a host group, which is the size of `allowed_workloads` in a SPIFFE role. */
+export const servicesPerHostGroupMax = 256;
+/** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */
+export const hostServicesPerNamespaceMax = 1_000;
+/** Maximum services in a namespace. Each has a policy, and a namespace has at most 10,000 of those. */
+export const servicesPerNamespaceMax = 5_000;
+/**
+ * Maximum size of a host group's rules for the events of secrets and for reports. Its policy then stays within the limits on
+ * bytes and on words. Agents poll the secrets whose rules do not fit.
+ */
+export const optionalHostRulesBytesMax: number = 256 * 1024;
+
+/** TTL of a service's tokens, and period of a host's. */
+export const tokenTtlSeconds = 3_600;
+/** Maximum lifetime of a service's tokens, and so of their leases. */
+export const tokenMaxTtlSeconds: number = 24 * 3_600;
+/** Lifetime of a service's X.509-SVIDs, if the mount's `key_lifetime` allows it. */
+export const svidTtlSeconds = 3_600;
+/** Lifetime of a service's JWT-SVIDs, if the mount's `key_lifetime` allows it. */
+export const jwtSvidTtlSeconds = 300;

@@ -1,0 +1,41 @@
+// The fixed names of the mounts that services use, and of the objects that derive from them.
+import { fieldError } from '@lockstep/contract/errors';
+import { nameLengthMax } from './limits.ts';
+
+export const spiffeMount = 'spiffe/';
+export const spiffeAuthMount = 'auth/spiffe/';
+export const appRoleMount = 'auth/approle/';
+
+/** The audience of every token that a service presents at its login. */
+export const loginAudience = 'lockstep';
+
+export const servicePolicyPrefix = 'service/';
+export const serviceRolePrefix = 'service-';
+
+export const getServicePolicyName = (service: string): string => servicePolicyPrefix + service;
+
+/** Returns the name of a service's login role, SPIFFE role and PKI roles. */
+export const getServiceRoleName = (service: string): string => serviceRolePrefix + service;
+
+/** Returns the name of a host group's AppRole, policy and SPIFFE role. */
+export const getHostGroupRoleName = (group: string): string => `hosts-${group}`;
+
+export const getServicePath = (service: string): string => `sys/services/${service}`;
+
+/** Returns the path of a service's SPIFFE ID. */
+export const getServiceIdPath = (service: string): string => `/service/${service}`;
+
+export const namePattern: RegExp = new RegExp(`^(?=.{1,${nameLengthMax}}$)[a-z\\d](?:[a-z\\d-]*[a-z\\d])?$`);
+
+/** Describes {@link namePattern}. It completes "must be …". */
+export const nameRule: string = `up to ${nameLengthMax} lower-case letters, digits and inner hyphens`;
+
+/**
+ * Returns the name of a service or host group.
+ *
+ * @throws {LockstepError} `invalid-input`, naming `field`, if it is malformed.
+ */
+export function requireName(field: string, name: string): string {
+  if (!namePattern.test(name)) throw fieldError(field, `must be ${nameRule}`);
+  return name;
+}

@@ -1,0 +1,39 @@
+// Writes the rules of derived policies. The parser has restricted every path to characters that need no escape.
+import { spiffeMount } from './names.ts';
+import type { Need } from './needs.ts';
+
+/** A path whose changes an agent learns from events. */
+export interface WatchedPath {
+  readonly apiPath: string;
+  /** True in KV version 1, where the `list` capability on a secret also lists the folder of the same name. */
+  readonly isListable: boolean;
+}
+
+export const subscribeRule: string = formatRule('sys/events/subscribe/*', ['read']);
+
+export function formatRule(path: string, capabilities: readonly string[], ...settings: readonly string[]): string {
+  const lines = [`capabilities = [${capabilities.map((name) => `"${name}"`).join(', ')}]`, ...settings];
+  return `path "${path}" {${settings.length === 0 ? ` ${lines[0]} ` : `\n  ${lines.join('\n  ')}\n`}}\n`;
+}
+
+/** Returns the rules that allow the events of a path, and `capabilities` on it. Events need `list` and `subscribe`. */
+export function formatEventRules({ apiPath, isListable }: WatchedPath, capabilities: readonly string[] = []): string {
+  const rule = formatRule(apiPath, [...capabilities, 'list', 'subscribe'], 'subscribe_event_types = ["*"]');
+  return isListable ? rule + formatRule(`${apiPath}/`, ['deny']) : rule;
+}
+
+/** Returns the rules that allow minting with a SPIFFE role, given by its API path. */
+export const formatMintRules = (role: string): string =>
+  formatRule(`${role}/mintx509`, ['update']) + formatRule(`${role}/mintjwt`, ['update']);
+
+/** Allows the reports that make a rotation of the SPIFFE mount wait for a client. */
+export const spiffeReportRule: string = formatRule(`${spiffeMount}trust_bundle/report`, ['update', 'delete']);
+
+/** Like {@link spiffeReportRule}, for a PKI mount. */
+export const formatPkiReportRule = (mount: string): string =>
+  formatRule(`${mount}trust-bundle/report`, ['update', 'delete']);
+
+export function findWatchedPath({ kind, apiPath }: Need): WatchedPath | undefined {
+  const hasEvents = kind === 'kv-v1' || kind === 'kv-v2' || kind === 'static-credential';
+  return hasEvents ? { apiPath, isListable: kind === 'kv-v1' } : undefined;
+}

@@ -1,0 +1,36 @@
+import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
+import type { FactRecord } from '@lockstep/server/apply/transaction';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+
+const derived = [{ mount: 'recorded', path: 'roles/service-kept', copyJson: '{"ttl":60}' }];
+const service = {
+  definitionJson: '{"owner":"shop","runs_on":{"hosts":"kept"}}',
+  deliveryJson: '{"env":{},"files":{},"spiffe":null}',
+  version: 2,
+  createdMs: 1,
+  updatedMs: 2,
+  derived,
+  watched: [{ apiPath: 'kv/shop', isListable: true }],
+  loginMount: 'recorded',
+  pkiMounts: ['pki/'],
+};
+
+const facts: readonly ServiceFact[] = [
+  ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
+    { type: 'serviceWritten', name, ...service },
+    { type: 'hostGroupWritten', name, services: [name], derived, hasHosts: true },
+    { type: 'serviceTokensRevoked', name, loginMount: 'recorded' },
+  ]),
+  { type: 'serviceDeleted', name: 'gone' },
+  { type: 'hostGroupDeleted', name: 'gone' },
+  // The second revocation has requested a second pass.
+  ...['token', '', ''].map((after): ServiceFact => ({ type: 'tokenScanAdvanced', loginMount: 'recorded', after })),
+  { type: 'revocationExpired', name: 'gone' },
+];
+
+/** Every fact about services. They are built directly, because a recording has no leader jobs. */
+export const serviceScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
+  mount: rootNamespaceMounts.service,
+  factVersion: 8,
+  fact: serviceFacts.encode(fact),
+}));

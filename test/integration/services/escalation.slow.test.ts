@@ -1,0 +1,286 @@
+// A team cannot use a service to gain access. Every answer here comes from a real request.
+import { X509Certificate } from 'node:crypto';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { createTeam, job, logInAsJob, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+let node: TestNode;
+let root: Session;
+let team: Session;
+
+const secrets = [
+  'secret/shop/a',
+  'secret/shop/A',
+  'secret/shop/b',
+  'secret/member-of-shop/a',
+  'flat/shop',
+  'flat/shop/a',
+];
+const toApiPath = (path: string): string => path.replace('secret/', 'secret/data/');
+const path = 'sys/services/shop-orders';
+const orders = { owner: 'shop', runs_on: job, env: { A: 'secret/shop/a' } };
+const readsShop = rule('secret/data/shop/*', 'read');
+const setPolicy = (name: string, policy: string): Promise<unknown> =>
+  root.write(`sys/policies/acl/${name}`, { policy: `${policy}\n# end` });
+
+beforeAll(async () => {
+  node = await startTestNode();
+  root = new Session(node, node.rootToken);
+  await prepareNamespace(root);
+  team = await createTeam(root, 'shop', manageServices);
+  const memberIds = [await root.read('data.id', 'identity/group/name/shop')];
+  await root.write('identity/group/name/parent', { policies: ['parent'], member_group_ids: memberIds });
+  await root.write(`identity/entity/id/${String(await team.read('data.entity_id', 'auth/token/lookup-self'))}`, {
+    name: 'member-of-shop',
+    policies: ['own'],
+  });
+  for (const secret of secrets) await root.write(toApiPath(secret), { data: { key: 'value' } });
+});
+afterAll(() => node.close());
+
+test.each([
+  ['only the caller has it', { own: readsShop }, 'which the owner \\"shop\\" does not have'],
+  [
+    'the caller is denied it',
+    { shop: readsShop, own: rule('secret/data/shop/a', 'deny') },
+    'which your token does not have',
+  ],
+  ['a parent group denies it', { shop: readsShop, parent: rule('secret/data/shop/A', 'deny') }, 'does not have'],
+  [
+    'the rule needs wrapping',
+    { shop: rule('secret/data/shop/*', 'read', 'min_wrapping_ttl = "1s"') },
+    'only with constraints',
+  ],
+  [
+    'a member may be denied it',
+    { shop: readsShop + rule('secret/data/shop/{{identity.entity.name}}', 'deny') },
+    'does not have',
+  ],
+  ['a parent group has it', { parent: readsShop }, '"version"'],
+  [
+    "a template of the group's name has it",
+    { shop: rule('secret/data/{{identity.groups.names.shop.name}}/*', 'read') },
+    '"version"',
+  ],
+])('decides on a secret if %s', async (_, policies: { own?: string; shop?: string; parent?: string }, expected) => {
+  await setPolicy('shop', manageServices + (policies.shop ?? ''));
+  await setPolicy('parent', policies.parent ?? '');
+  await setPolicy('own', policies.own ?? '');
+  const { text } = await team.call('POST', path, orders);
+  expect(text).toContain(expected);
+  await root.send('DELETE', path);
+});
+
+test('only a member of both owners, or a token with sudo, changes a service', async () => {
+  await setPolicy('shop', manageServices + readsShop);
+  const other = await createTeam(root, 'other', manageServices + readsShop);
+  const refusal = { status: 403, text: expect.stringContaining('you are not a member') };
+  await team.write(path, orders);
+  expect(await other.call('POST', path, { ...orders, owner: 'other' })).toMatchObject(refusal);
+  expect(await other.call('DELETE', path)).toMatchObject(refusal);
+  expect(await other.call('POST', 'sys/services/shop-new', orders)).toMatchObject(refusal);
+  expect(await team.call('POST', path, { ...orders, owner: 'other' })).toMatchObject(refusal);
+  const sudo = await root.grant('sudo', rule('sys/services/*', 'create update delete sudo'));
+  expect((await sudo.call('POST', path, { ...orders, owner: 'other' })).text).toContain('your token does not have');
+  expect((await root.call('POST', path, { ...orders, owner: 'none' })).text).toContain('which does not exist');
+  expect((await root.call('POST', path, { ...orders, env: { A: 'flat/shop' } })).text).toContain('does not have');
+  await sudo.send('DELETE', path);
+});
+
+test("an ancestor's group is not the owner of the same name, and its constraints count", async () => {
+  const admin = await root.createTenant('tenant');
+  await prepareNamespace(admin);
+  await createTeam(admin, 'shop', rule('secret/data/shop/*', 'list'));
+  await admin.write('identity/group/name/shop', { policies: ['shop', 'reader'] });
+  await admin.write('sys/policies/acl/reader', { policy: readsShop });
+  await setPolicy('shop', rule('tenant/sys/services/*', 'create') + rule('tenant/secret/data/*', 'read'));
+  const write = async (): Promise<string> =>
+    (await team.in('tenant').call('POST', path, { ...orders, dry_run: true })).text;
+  expect(await write()).toContain('you are not a member');
+  await admin.write('identity/group/name/shop', {
+    member_group_ids: [await root.read('data.id', 'identity/group/name/shop')],
+  });
+  expect(await write()).toContain('"derived"');
+  await admin.write('sys/policies/acl/narrow', {
+    policy: rule('secret/data/shop/a', 'read', 'denied_parameters = { "version" = [] }'),
+  });
+  const entityId = await team.read('data.entity_id', 'auth/token/lookup-self');
+  await admin.write('identity/group/name/narrow', { policies: ['narrow'], member_entity_ids: [entityId] });
+  await setPolicy('shop', rule('tenant/sys/services/*', 'create') + rule('tenant/secret/data/*', 'list'));
+  expect(await write()).toContain('your token has only with constraints');
+});
+
+test("a service cannot name another service's PKI role", async () => {
+  await setPolicy('shop', manageServices + rule('pki/issue/*', 'update'));
+  const define = (role: string): { readonly [key: string]: unknown } => ({
+    ...orders,
+    env: undefined,
+    files: { tls: { from: `pki/issue/${role}`, common_name: 'a.example.com', format: 'pem' } },
+  });
+  await team.write(path, define('web'));
+  expect((await team.call('POST', 'sys/services/shop-b', define('service-shop-orders'))).text).toContain(
+    'derives from a service',
+  );
+  await team.send('DELETE', path);
+});
+
+/** Returns the probes that succeed. Each is a method, a path and a body. */
+async function listAllowed(
+  session: Session,
+  probes: readonly (readonly [string, string, { readonly [name: string]: unknown }?])[],
+): Promise<readonly number[]> {
+  const statuses = await Promise.all(probes.map((probe) => session.status(...probe)));
+  return statuses.flatMap((status, at) => (status === 200 ? at : []));
+}
+
+test('for random policies, a service reads its secrets and nothing that its owner cannot', async () => {
+  const pattern = fc.constantFrom(
+    '*',
+    'secret/*',
+    'secret/data/shop/*',
+    'secret/data/+/a',
+    'flat/*',
+    'flat/shop*',
+    'secret/data/{{identity.entity.name}}/*',
+    ...secrets.map(toApiPath),
+  );
+  const body = fc.constantFrom<readonly [string, string?]>(
+    ['read'],
+    ['read'],
+    ['read'],
+    ['read list'],
+    ['deny'],
+    ['list'],
+    ['read', 'denied_parameters = { "version" = [] }'],
+    ['read', 'max_wrapping_ttl = "1h"'],
+  );
+  const policy = fc
+    .uniqueArray(fc.tuple(pattern, body), { maxLength: 3, selector: ([one]) => one })
+    .map((rules) => rules.map(([one, rest]) => rule(one, ...rest)).join(''));
+  const probes = secrets.flatMap((secret) => [
+    ['GET', toApiPath(secret)] as const,
+    ['GET', `${toApiPath(secret)}?version=1`] as const,
+    ['LIST', toApiPath(secret)] as const,
+  ]);
+  // Another member has the group's policies, and neither the caller's own nor her name.
+  const { session: colleague, entityId } = await root.logIn('colleague');
+  const members = await root.read('data.member_entity_ids', 'identity/group/name/shop');
+  await root.write('identity/group/name/shop', { member_entity_ids: [members, entityId].flat() });
+  let accepted = 0;
+  const property = fc.asyncProperty(
+    policy,
+    policy,
+    policy,
+    fc.subarray(secrets, { minLength: 1, maxLength: 2 }),
+    async (shop, parent, own, named) => {
+      await Promise.all([setPolicy('shop', manageServices + shop), setPolicy('parent', parent), setPolicy('own', own)]);
+      const { status } = await team.call('POST', path, {
+        ...orders,
+        env: Object.fromEntries(named.map((one, at) => [`A${at}`, one])),
+      });
+      expect(status).toBeOneOf([200, 403]);
+      if (status !== 200) return;
+      accepted++;
+      const obtained = await listAllowed(await logInAsJob(root, 'shop-orders'), probes);
+      expect(obtained).toEqual(named.flatMap((one) => [0, 1].map((probe) => 3 * secrets.indexOf(one) + probe)));
+      for (const member of [team, colleague])
+        expect(await listAllowed(member, probes)).toEqual(expect.arrayContaining([...obtained]));
+    },
+  );
+  await fc.assert(property, { numRuns: 50, examples: [[rule('flat/*', 'read'), '', '', ['flat/shop']]] });
+  expect(accepted).toBeGreaterThan(0);
+});
+
+test('for random PKI roles, a service obtains its names and no name that its owner cannot', async () => {
+  await Promise.all([
+    setPolicy('shop', manageServices + rule('pki/issue/random', 'update')),
+    setPolicy('parent', ''),
+    setPolicy('own', ''),
+  ]);
+  const hosts = ['a.example.com', 'b.a.example.com', '*.example.com', 'example.com', 'localhost'];
+  const role = fc.record({
+    allowed_domains: fc.subarray(
+      ['example.com', 'a.example.com', 'a*.com', '*.example.com', '{{identity.entity.name}}.com'],
+      { minLength: 1 },
+    ),
+    allowed_uri_sans: fc.subarray(['urn:a*']),
+    allowed_ip_sans_cidr: fc.subarray(['127.0.0.0/31']),
+    ...Object.fromEntries(
+      'bare_domains subdomains glob_domains localhost wildcard_certificates ip_sans'
+        .split(' ')
+        .map((name) => [`allow_${name}`, fc.boolean()]),
+    ),
+    allowed_domains_template: fc.boolean(),
+    cn_validations: fc.constantFrom('hostname', 'hostname,email', 'hostname,email', 'disabled'),
+  });
+  const request = fc.record({
+    common_name: fc.constantFrom(...hosts),
+    ip_sans: fc.constantFrom(undefined, undefined, '127.0.0.1'),
+    uri_sans: fc.constantFrom(undefined, undefined, 'urn:a'),
+  });
+  let accepted = 0;
+  const property = fc.asyncProperty(role, request, async (settings, names) => {
+    await root.write('pki/roles/random', { ...settings, key_type: 'ec', ttl: '1h', no_store: true });
+    const files = { tls: { from: 'pki/issue/random', format: 'pem', ...names } };
+    const { status } = await team.call('POST', path, { owner: 'shop', runs_on: job, files });
+    expect(status).toBeOneOf([200, 400]);
+    if (status !== 200) return;
+    accepted++;
+    const email = `root@${names.common_name}`;
+    const changes = [
+      {},
+      ...[...hosts, email].flatMap((name) => [{ common_name: name }, { alt_names: name }]),
+      { alt_names: [names.common_name, email] },
+      ...['127.0.0.1', '127.0.0.2'].map((ip) => ({ ip_sans: ip })),
+      ...['urn:a', 'urn:ab'].map((uri) => ({ uri_sans: uri })),
+    ];
+    const issue = (session: Session, name: string): Promise<readonly number[]> =>
+      listAllowed(
+        session,
+        changes.map((change) => ['POST', `pki/issue/${name}`, { ...names, ...change }]),
+      );
+    const obtained = await issue(await logInAsJob(root, 'shop-orders'), 'service-shop-orders');
+    const isDeclared = (change: object): boolean =>
+      Object.values(change)
+        .flat()
+        .every((name) => Object.values(names).includes(name));
+    expect(obtained).toEqual(changes.flatMap((change, at) => (isDeclared(change) ? at : [])));
+    expect(await issue(team, 'random')).toEqual(expect.arrayContaining([...obtained]));
+  });
+  const glob = {
+    allowed_domains: ['a*.com'],
+    allow_glob_domains: true,
+    allowed_uri_sans: [],
+    allowed_ip_sans_cidr: [],
+    allowed_domains_template: false,
+    cn_validations: 'hostname,email' as const,
+  };
+  await fc.assert(property, {
+    numRuns: 25,
+    examples: [[glob, { common_name: 'a.example.com', ip_sans: undefined, uri_sans: undefined }]],
+  });
+  expect(accepted).toBeGreaterThan(0);
+});
+
+test('the derived role ignores the names in a CSR', async () => {
+  await setPolicy('shop', manageServices + rule('pki/issue/web', 'update'));
+  await team.write(path, {
+    owner: 'shop',
+    runs_on: job,
+    files: { tls: { from: 'pki/issue/web', common_name: 'a.example.com', format: 'pem' } },
+  });
+  const names = { common_name: 'b.example.com', alt_names: 'root@a.example.com', key_type: 'ec' };
+  const csr = await root.writeFor('data.csr', 'pki/intermediate/generate/exported', names);
+  const signed = await (await logInAsJob(root, 'shop-orders')).write('pki/sign/service-shop-orders', {
+    csr,
+    common_name: 'a.example.com',
+  });
+  expect(new X509Certificate(String(getAt(signed, 'data.certificate')))).toMatchObject({
+    subject: 'CN=a.example.com',
+    subjectAltName: 'DNS:a.example.com',
+  });
+});

@@ -1,0 +1,90 @@
+import { generateKeyPairSync, sign } from 'node:crypto';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import type { Session } from '../namespaces/tenants.fixture.ts';
+
+const issuer = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+
+export const job = { github: { repository: 'acme/shop', branch: 'main' } } as const;
+export const jobClaims = { repository: 'acme/shop', ref: 'refs/heads/main' } as const;
+
+export const rule = (path: string, capabilities: string, more = ''): string =>
+  `path "${path}" {\n capabilities = ${JSON.stringify(capabilities.split(' '))}\n ${more}\n}\n`;
+export const manageServices: string = rule('sys/services/shop-*', 'create read update delete');
+
+/** Enables the mounts that services use in the administrator's namespace. `pki/roles/web` allows subdomains of example.com. */
+export async function prepareNamespace(admin: Session): Promise<void> {
+  for (const [path, type] of Object.entries({ secret: 'kv-v2', flat: 'kv', spiffe: 'spiffe', pki: 'pki' }))
+    await admin.write(`sys/mounts/${path}`, { type });
+  for (const type of ['approle', 'spiffe', 'jwt', 'kubernetes', 'userpass'])
+    await admin.write(`sys/auth/${type}`, { type });
+  const domain = { trust_domain: 'example.org' };
+  await admin.write('spiffe/config', { ...domain, jwt_signing_algorithm: 'ES256' });
+  await admin.write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: 'lockstep' });
+  await admin.write('auth/jwt/config', {
+    jwt_validation_pubkeys: [issuer.publicKey.export({ type: 'spki', format: 'pem' })],
+    jwt_supported_algs: ['ES256'],
+  });
+  await admin.write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
+  await admin.write('pki/roles/web', {
+    allowed_domains: ['example.com'],
+    allow_subdomains: true,
+    key_type: 'ec',
+    ttl: '1h',
+  });
+}
+
+/** Creates a group with a policy of the same name, and returns the session of its only member. */
+export async function createTeam(admin: Session, name: string, policy: string): Promise<Session> {
+  const { session, entityId } = await admin.logIn(`member-of-${name}`);
+  await admin.write(`sys/policies/acl/${name}`, { policy });
+  await admin.write(`identity/group/name/${name}`, { policies: [name], member_entity_ids: [entityId] });
+  return session;
+}
+
+/** Logs in as a CI job in the namespace of `session`. */
+export async function logInAsJob(session: Session, service: string, claims: object = jobClaims): Promise<Session> {
+  const now = Math.floor(Date.now() / 1000);
+  const payload = { sub: 'job', aud: 'lockstep', iat: now, exp: now + 400_000, ...claims };
+  const signed = [{ alg: 'ES256' }, payload]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  const signature = sign('sha256', Buffer.from(signed), { key: issuer.privateKey, dsaEncoding: 'ieee-p1363' });
+  const login = { role: `service-${service}`, jwt: `${signed}.${signature.toString('base64url')}` };
+  return session.as(await session.as('').writeFor('auth.client_token', 'auth/jwt/login', login));
+}
+
+/** Logs in with a new secret ID of a group's AppRole. */
+export async function logInAsHost(admin: Session, group: string): Promise<Session> {
+  const role = `auth/approle/role/hosts-${group}`;
+  const login = {
+    role_id: await admin.read('data.role_id', `${role}/role-id`),
+    secret_id: await admin.writeFor('data.secret_id', `${role}/secret-id`, { metadata: '{"host":"one"}' }),
+  };
+  return admin.as(await admin.as('').writeFor('auth.client_token', 'auth/approle/login', login));
+}
+
+/** Obtains a service's token as an agent does. */
+export async function logInOnHost(host: Session, group: string, name: string): Promise<Session> {
+  const jwt = await host.writeFor('data.token', `spiffe/role/hosts-${group}/mintjwt`, {
+    audience: 'lockstep',
+    workload: { name },
+  });
+  return host.as(
+    await host.as('').writeFor('auth.client_token', 'auth/spiffe/login', { role: `service-${name}`, jwt }),
+  );
+}
+
+/** Returns the paths of all policies and roles that look derived, and of all services and host groups. */
+export async function listServiceObjects(admin: Session): Promise<readonly string[]> {
+  const roles = ['spiffe', 'auth/spiffe', 'auth/jwt', 'auth/kubernetes', 'auth/approle'].map(
+    (mount) => `${mount}/role`,
+  );
+  const lists = ['sys/services', 'sys/host-groups', 'sys/policies/acl', 'pki/roles', ...roles].map(async (folder) => {
+    const keys = getAt((await admin.call('LIST', folder)).body, 'data.keys');
+    return (Array.isArray(keys) ? keys : []).map((key) => `${folder}/${key}`);
+  });
+  return (await Promise.all(lists))
+    .flat()
+    .filter((path) => /\/(services?|hosts?)[-/]/.test(path))
+    .sort();
+}
