@@ -103,8 +103,10 @@ export async function runExpensiveVolumes(report: (line: string) => void): Promi
 async function deliver(context: AgentContext, folder: string, attributes: Attributes): Promise<string> {
   const start = (given: Attributes): Workload => {
     const volume = mkdtempSync(join(folder, 'volume-'));
+    const spec = parseVolumeAttributes({ role: 'pods', ...given }, { spiffe: undefined });
+    if ('service' in spec) throw new Error('a scenario must declare its files');
     return startWorkload(context, {
-      ...parseVolumeAttributes({ role: 'pods', ...given }, { spiffe: undefined }),
+      ...spec,
       name: 'pod',
       access: { kind: 'agent' },
       directory: join(volume, 'files'),

@@ -56,6 +56,14 @@ describe('readAgentConfig', () => {
     ['login:\n  method: cert\n  cert_file: a', '1: login.key_file is required'],
     [`${login}workloads:\n  ../a: {}`, '3: workloads.../a must be named with'],
     [`${login}workloads:\n  .agent: {}`, '3: workloads..agent must be named with'],
+    [`${login}services: [a, ../b]`, '2: services.1 must be named with'],
+    [`${login}services: [a, a]`, '2: services.1 has the name of another workload or service'],
+    [`${workload('spiffe: s/role/r')}services: [a]`, '5: services.0 has the name of another workload or service'],
+    [`${login}services:\n  - a: { user: root }`, '3: services.0 must be a name; for settings, make services a mapping'],
+    [`${login}services:\n  a: { files: {} }`, '3: services.a.files is unknown here'],
+    [`${login}services:\n  a: hunter2`, '3: services.a must be a mapping'],
+    [`${login}services:\n  a: { user: no-such-user }`, '3: services.a.user is not a user of this machine'],
+    [`${login}services:\n  a: { group: 7 }\n  b: { group: 7 }`, '4: services.b has the same group as a'],
     [workload('files: {}'), '3: workloads.a needs spiffe or files'],
     [workload('spiffe:'), '4: workloads.a.spiffe must be a path'],
     [workload('spiffe: hosts'), "4: workloads.a.spiffe must be a role's path"],
@@ -115,6 +123,17 @@ describe('readAgentConfig', () => {
   ])('names the line of the error in %j, and quotes no value', (text, message) => {
     expect(() => parse(text)).toThrow(`${file}:${message}`);
     expect(() => parse(text)).not.toThrow('hunter2');
+  });
+
+  it('takes services as a list or a mapping, and needs neither services nor workloads', () => {
+    const [service] = parse(`${login}services: [no-such-user]`).services;
+    expect(service).toMatchObject({ service: 'no-such-user', access: { kind: 'agent' }, hasTokenFile: true });
+    expect(parse(`${login}services:\n  no-such-user:`).services).toEqual([service]);
+    expect(parse(`${login}services:\n  a: { group: 7, reload: [b], token: false }`).services).toEqual([
+      { name: 'a', service: 'a', access: { kind: 'group', groupId: 7 }, reload: ['b'], hasTokenFile: false },
+    ]);
+    for (const text of [login, `${login}services: []`])
+      expect(parse(text)).toMatchObject({ services: [], workloads: [] });
   });
 
   it('keeps scalars as they are written, and merges anchors', () => {

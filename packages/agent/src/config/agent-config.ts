@@ -4,9 +4,8 @@ import { dirname, join, resolve } from 'node:path';
 import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { describeError } from '../workload/item-health.ts';
-import type { WorkloadSpec } from '../workload/options.ts';
 import { parseLogin } from './parse-login.ts';
-import { parseWorkloads } from './parse-workloads.ts';
+import { type AgentWorkloads, parseWorkloads } from './parse-workloads.ts';
 import { ConfigError, parseSettings, type Setting } from './setting.ts';
 
 /** The settings that apply to the whole agent. They change only with a restart. */
@@ -21,14 +20,14 @@ export interface AgentSettings {
   readonly stateDirectory: string;
   readonly refreshIntervalMs: number | undefined;
   readonly metrics: { readonly host: string; readonly port: number } | undefined;
+  /** The name under which the machine is enrolled. */
+  readonly host?: string | undefined;
   readonly login: LoginMethod;
-  /** Differs whenever the `login` section does. */
+  /** Differs whenever `host` or the `login` section does. */
   readonly loginKey: string;
 }
 
-export interface AgentConfig extends AgentSettings {
-  readonly workloads: readonly WorkloadSpec[];
-}
+export interface AgentConfig extends AgentSettings, AgentWorkloads {}
 
 export const agentKeys: readonly string[] = [
   'address',
@@ -39,38 +38,45 @@ export const agentKeys: readonly string[] = [
   'state_directory',
   'refresh_interval',
   'metrics_address',
+  'host',
   'login',
+  'services',
   'workloads',
 ];
+
+export const directoryDefault = '/run/lockstep';
 
 /** The directory below `directory` that has the control socket, and by default the state. */
 export const privateDirectoryName = '.agent';
 
 /** @throws {ConfigError} With the line of the first invalid setting. */
 export function readAgentConfig(file: string): AgentConfig {
-  const root = readSettings(file);
-  return { ...parseAgentSettings(root, file), workloads: parseWorkloads(root.get('workloads'), dirname(file)) };
+  return parseAgentConfig(readText(file), file);
 }
 
-/** Like `readAgentConfig`, but ignores the workloads, so that a mistake in one does not prevent `status` or `revoke`. */
+/** Like {@link readAgentConfig}, for the text of `file`. */
+export function parseAgentConfig(text: string, file: string): AgentConfig {
+  const root = parseSettings(text, file).allowKeys(agentKeys);
+  return { ...parseAgentSettings(root, file), ...parseWorkloads(root, dirname(file)) };
+}
+
+/** Like `readAgentConfig`, but ignores the workloads and services, so that a mistake in one does not prevent `status` or `revoke`. */
 export function readAgentSettings(file: string): AgentSettings {
-  return parseAgentSettings(readSettings(file), file);
+  return parseAgentSettings(parseSettings(readText(file), file).allowKeys(agentKeys), file);
 }
 
-function readSettings(file: string): Setting {
-  let text: string;
+function readText(file: string): string {
   try {
-    text = readFileSync(file, 'utf8');
+    return readFileSync(file, 'utf8');
   } catch (cause) {
     throw new ConfigError(`cannot read the configuration: ${describeError(cause)}`, { cause });
   }
-  return parseSettings(text, file).allowKeys(agentKeys);
 }
 
 function parseAgentSettings(root: Setting, file: string): AgentSettings {
   const resolvePath = (setting: Setting): string => resolve(dirname(file), setting.asText());
   const getPath = (key: string): string | undefined => root.get(key).optional && resolvePath(root.get(key));
-  const directory = getPath('directory') ?? '/run/lockstep';
+  const directory = getPath('directory') ?? directoryDefault;
   const stateDirectory = getPath('state_directory') ?? join(directory, privateDirectoryName);
   const overlaps = `${stateDirectory}/`.startsWith(`${directory}/`) || directory.startsWith(`${stateDirectory}/`);
   if (overlaps && stateDirectory !== join(directory, privateDirectoryName))
@@ -80,7 +86,9 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
     root.get('metrics_address').optional,
     root.get('login'),
   ];
+  const host = root.get('host').optional?.asText();
   return {
+    host,
     ...parseAddresses(root.get('address'), root.get('region')),
     caFile: getPath('ca_cert'),
     namespace: root.get('namespace').optional?.asText(/^[!-~]+$/, "a namespace's path"),
@@ -93,6 +101,7 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
       login
         .asEntries()
         .map(([key, value]) => `${key}=${value.asText()}`)
+        .concat(host === undefined ? [] : `host=${host}`)
         .sort(),
     ),
   };

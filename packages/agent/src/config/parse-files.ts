@@ -8,9 +8,14 @@ import {
   isValidFileName,
   keyTypes,
 } from '../files/file-spec.ts';
-import { filesPerWorkloadMax, foldersPerWorkloadMax, sourcesPerWorkloadMax } from '../workload/limits.ts';
+import {
+  filesPerWorkloadMax,
+  foldersPerWorkloadMax,
+  sourcesPerWorkloadMax,
+  untrustedCertificatesMax,
+} from '../workload/limits.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
-import type { Setting } from './setting.ts';
+import { ConfigError, type Setting } from './setting.ts';
 
 const certificateKeys = ['common_name', 'alt_names', 'ip_sans', 'uri_sans', 'ttl', 'key_type'];
 export const fileKeys: readonly string[] = [
@@ -64,6 +69,17 @@ export function parseFiles(files: Setting, workload: FilesOptions): readonly Fil
     specs.flatMap(({ sources }) => sources),
   );
   return specs;
+}
+
+/**
+ * Applies the limit for files that the machine's administrator has not chosen.
+ *
+ * @throws {ConfigError}
+ */
+export function requireFewCertificates(files: readonly FileSpec[]): void {
+  const certificates = files.flatMap(({ sources }) => sources.filter(({ kind }) => kind === 'certificate'));
+  if (new Set(certificates.map((source) => JSON.stringify(source))).size > untrustedCertificatesMax)
+    throw new ConfigError(`files must request at most ${untrustedCertificatesMax} different certificates`);
 }
 
 function checkSourceCounts(files: Setting, sources: readonly FileSource[]): void {

@@ -1,4 +1,5 @@
 import { type LoginMethod, type ReadCredential, readCredentialFile } from '../login/login-methods.ts';
+import { serviceAccountTokenFile } from '../login/pod-token.ts';
 import type { Setting } from './setting.ts';
 
 export const loginKeys = {
@@ -9,8 +10,6 @@ export const loginKeys = {
   aws: ['mount', 'role', 'region', 'server_id'],
   token: ['token_file'],
 } as const;
-
-const serviceAccountTokenFile = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 
 /** Parses the agent's `login`, which `lockstep run -login` shares. */
 export function parseLogin(login: Setting, resolvePath: (setting: Setting) => string): LoginMethod {

@@ -33,7 +33,7 @@ export function parseTemplateSetting(
 }
 
 function readTemplateFile(setting: Setting, directory: string | undefined): string {
-  if (directory === undefined) return setting.fail('is not available to a pod; put the text in template');
+  if (directory === undefined) return setting.fail('is not available to a pod or a service; put the text in template');
   const path = resolve(directory, setting.asText());
   let bytes: Buffer | undefined;
   try {

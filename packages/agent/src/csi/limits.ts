@@ -8,8 +8,6 @@ export const filesAttributeBytesMax: number = 16 * 1024;
 export const filesAliasedLengthMax: number = 128 * 1024;
 /** Maximum size of any other attribute. Each is a name, a path or a Boolean. */
 export const attributeBytesMax = 1_024;
-/** Maximum PKI certificates of a volume. Each has a key to generate, and a trust bundle in the state. */
-export const certificatesPerVolumeMax = 16;
 /** Maximum `fsGroup`, as in Kubernetes. */
 export const groupIdMax: number = 2 ** 31 - 1;
 

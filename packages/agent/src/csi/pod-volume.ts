@@ -1,7 +1,7 @@
 // One volume of a pod. It has a tmpfs of its own, so that no secret reaches the node's disk:
 //
 //   state      the kubelet's last request
-//   workload/  the workload's keys, tokens and leases
+//   workload/  the workload's keys, tokens and leases, and a service's definition
 //   files/     the workload's directory, which is bound to the kubelet's target path
 //
 // The tmpfs outlives the driver's process, and it outlives the pod until the pod's token is revoked.
@@ -9,8 +9,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Secret } from '@lockstep/contract/secret';
+import type { FileSpec } from '../files/file-spec.ts';
+import { type ServiceOptions, startService } from '../service/service.ts';
 import type { AgentContext } from '../workload/context.ts';
-import type { Workload, WorkloadStatus } from '../workload/options.ts';
+import type { ServiceSpec, Workload, WorkloadStatus } from '../workload/options.ts';
 import { StateFile } from '../workload/state-file.ts';
 import { startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
@@ -57,16 +59,19 @@ export class PodVolume {
 
   start({ name, groupId, token }: VolumeRequest, { role, ...spec }: VolumeSpec): Workload {
     const jwt = (): string => (this.#request?.token ?? token).revealText();
-    this.#workload = startWorkload(this.#context, {
-      ...spec,
+    const adaptFile = (file: FileSpec): FileSpec => expandPodVariables(file, name);
+    const options: Omit<ServiceOptions, keyof ServiceSpec> & Pick<ServiceSpec, 'name' | 'access'> = {
       name,
-      files: spec.files.map((file) => expandPodVariables(file, name)),
       // Without a group, a container may run as any user. On the node, only root can enter the parents of the directory and the target.
       access: groupId === undefined ? { kind: 'everyone' } : { kind: 'group', groupId },
       directory: join(this.#root, 'files'),
       stateDirectory: join(this.#root, 'workload'),
       login: { kind: 'own', login: { method: 'kubernetes', mount: this.#settings.authPath, role, jwt } },
-    });
+    };
+    this.#workload =
+      'service' in spec
+        ? startService(this.#context, { ...spec, ...options, adaptFile })
+        : startWorkload(this.#context, { ...spec, ...options, files: spec.files.map(adaptFile) });
     return this.#workload;
   }
 
@@ -103,8 +108,10 @@ export class PodVolume {
 async function waitForFiles(workload: Workload): Promise<void> {
   const deadlineMs = performance.now() + firstDeliveryTimeoutMs;
   while (await Promise.race([workload.ready.then(() => false), setTimeout(firstDeliveryPollMs, true)])) {
-    const failed = workload.status().items.find(({ error }) => error !== undefined);
-    if (failed !== undefined) throw new Error(`${failed.name}: ${failed.error}`);
+    const { items, service } = workload.status();
+    const failed = items.find(({ error }) => error !== undefined);
+    const hint = service === undefined ? '' : `; run lockstep service check ${service.name}`;
+    if (failed !== undefined) throw new Error(`${failed.name}: ${failed.error}${hint}`);
     if (performance.now() > deadlineMs)
       throw new Error(`Lockstep did not deliver the files within ${firstDeliveryTimeoutMs / 1_000} s`);
   }

@@ -1,25 +1,23 @@
 // Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So they
 // select only what the pod's own token reads: no address, auth method, command, local path or `{{workload.…}}` value.
 import { status } from '@grpc/grpc-js';
-import { parseFiles } from '../config/parse-files.ts';
+import { parseFiles, requireFewCertificates } from '../config/parse-files.ts';
 import { ConfigError, parseSettings } from '../config/setting.ts';
 import { StatusError } from '../grpc-methods.ts';
-import { getSourceKey } from '../workload/credentials.ts';
-import type { SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
-import {
-  attributeBytesMax,
-  certificatesPerVolumeMax,
-  filesAliasedLengthMax,
-  filesAttributeBytesMax,
-} from './limits.ts';
+import { getLoginRole } from '../service/read-definition.ts';
+import type { ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
+import { workloadNamePattern, workloadNameRule } from '../workload/workload-name.ts';
+import { attributeBytesMax, filesAliasedLengthMax, filesAttributeBytesMax } from './limits.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 
-export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile' | 'apiProxy'> {
+type TokenDelivery = Pick<WorkloadSpec, 'hasTokenFile' | 'apiProxy'>;
+
+export type VolumeSpec = TokenDelivery & {
   /** The role of the Kubernetes auth method. */
   readonly role: string;
-}
+} & (Pick<WorkloadSpec, 'spiffe' | 'files'> | Pick<ServiceSpec, 'service'>);
 
-const attributeNames = ['role', 'files', 'spiffe', 'federation', 'token', 'api_proxy'];
+const attributeNames = ['service', 'role', 'files', 'spiffe', 'federation', 'token', 'api_proxy'];
 
 /** @throws {StatusError} INVALID_ARGUMENT, naming the attribute. */
 export function parseVolumeAttributes(
@@ -32,36 +30,43 @@ export function parseVolumeAttributes(
       throw new ConfigError(
         `unknown attribute ${JSON.stringify(unknown.slice(0, 100))}; use ${attributeNames.join(', ')}`,
       );
-    const {
-      role = '',
-      files = '',
-      spiffe: path = defaults.spiffe ?? '',
-      federation = 'false',
-      token = 'true',
-      api_proxy: proxy = 'false',
-    } = attributes;
-    if (role === '') throw new ConfigError('role is required');
     for (const [name, value] of Object.entries(attributes)) {
       const bytesMax = name === 'files' ? filesAttributeBytesMax : attributeBytesMax;
       if (Buffer.byteLength(value) > bytesMax) throw new ConfigError(`${name} must have at most ${bytesMax} bytes`);
     }
-    const [isFederated, hasTokenFile] = [parseBoolean('federation', federation), parseBoolean('token', token)];
-    if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
-    const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
-    const document = parseSettings(files, 'files', filesAliasedLengthMax);
-    const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
-    const certificates = specs.flatMap(({ sources }) => sources.filter(({ kind }) => kind === 'certificate'));
-    if (new Set(certificates.map(getSourceKey)).size > certificatesPerVolumeMax)
-      throw new ConfigError(`files must request at most ${certificatesPerVolumeMax} different certificates`);
-    // A port would be in the driver's network, and not in the pod's.
-    const apiProxy = parseBoolean('api_proxy', proxy) ? { forcesToken: false } : undefined;
-    if ((spiffe ?? apiProxy) === undefined && specs.length === 0 && !hasTokenFile)
-      throw new ConfigError('the volume would be empty');
-    return { role, spiffe, files: specs, hasTokenFile, apiProxy };
+    const { service, token = 'true', api_proxy: proxy = 'false' } = attributes;
+    const common = {
+      hasTokenFile: parseBoolean('token', token),
+      // A port would be in the driver's network, and not in the pod's.
+      apiProxy: parseBoolean('api_proxy', proxy) ? { forcesToken: false } : undefined,
+    };
+    if (service === undefined) return parseRoleVolume({ spiffe: defaults.spiffe ?? '', ...attributes }, common);
+    const other = ['role', 'files', 'spiffe', 'federation'].find((name) => name in attributes);
+    if (other !== undefined)
+      throw new ConfigError(`${other} cannot be combined with service, whose definition replaces it`);
+    if (!workloadNamePattern.test(service)) throw new ConfigError(`service must be a name of ${workloadNameRule}`);
+    return { ...common, role: getLoginRole(service), service };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new StatusError(status.INVALID_ARGUMENT, `volumeAttributes: ${error.message}`);
   }
+}
+
+function parseRoleVolume(
+  attributes: VolumeRequest['attributes'],
+  { hasTokenFile, apiProxy }: TokenDelivery,
+): VolumeSpec {
+  const { role = '', files = '', spiffe: path = '', federation = 'false' } = attributes;
+  if (role === '') throw new ConfigError('service or role is required');
+  const isFederated = parseBoolean('federation', federation);
+  if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
+  const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
+  const document = parseSettings(files, 'files', filesAliasedLengthMax);
+  const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
+  requireFewCertificates(specs);
+  if ((spiffe ?? apiProxy) === undefined && specs.length === 0 && !hasTokenFile)
+    throw new ConfigError('the volume would be empty');
+  return { role, spiffe, files: specs, hasTokenFile, apiProxy };
 }
 
 /** @throws {ConfigError} Unless `path` has the form `MOUNT/role/NAME`. */

@@ -74,11 +74,25 @@ describe('volume attributes', () => {
   it("need only a role, and default to the driver's SPIFFE role", () => {
     const spiffe = { mount: 'spiffe', role: 'pods', workload: {}, isFederated: false };
     expect(parseAttributes({})).toEqual({ role: 'orders', spiffe, files: [], hasTokenFile: true });
-    expect(parseAttributes({ spiffe: '' }).spiffe).toBeUndefined();
+    expect(parseAttributes({ spiffe: '' })).toEqual({ role: 'orders', files: [], hasTokenFile: true });
     expect(parseAttributes({ spiffe: 'a/b/role/c', federation: 'true', token: 'false' })).toMatchObject({
       spiffe: { mount: 'a/b', role: 'c', isFederated: true },
       hasTokenFile: false,
     });
+  });
+
+  it('can name a service instead, which selects the role', () => {
+    const attributes = { service: 'orders', token: 'false' };
+    expect(parseVolumeAttributes(attributes, settings)).toEqual({
+      service: 'orders',
+      role: 'service-orders',
+      hasTokenFile: false,
+    });
+    expect(() => parseVolumeAttributes({ service: '../mounts' }, settings)).toThrow('service must be a name');
+    for (const name of ['role', 'files', 'spiffe', 'federation'])
+      expect(() => parseVolumeAttributes({ ...attributes, [name]: '' }, settings)).toThrow(
+        `${name} cannot be combined with service`,
+      );
   });
 
   it.each([
@@ -115,7 +129,7 @@ describe('volume attributes', () => {
     'token',
   ])('cannot name a file %j', (name) => {
     const files = (key: string): string => JSON.stringify({ [key]: { from: 'apps/a', format: 'json' } });
-    expect(parseAttributes({ files: files('a') }).files).toHaveLength(1);
+    expect(parseAttributes({ files: files('a') })).toMatchObject({ files: [{ name: 'a' }] });
     expect(() => parseAttributes({ files: files(name) })).toThrow('volumeAttributes: files:1:');
   });
 

@@ -6,19 +6,26 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import type { HostServiceReport } from '@lockstep/contract/service-reports';
 import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
 import { createTrustedDirectory } from '../directory/open-directory.ts';
+import { createPlacementReader } from '../service/host-identity.ts';
+import { startService } from '../service/service.ts';
 import { type AgentContext, type AgentContextOptions, openAgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
-import type { Workload, WorkloadSpec } from '../workload/options.ts';
+import type { ServiceSpec, Workload, WorkloadSpec } from '../workload/options.ts';
 import { startWorkload } from '../workload/workload.ts';
 import { callAgent, DirectoryLockedError, lockDirectory } from './control-socket.ts';
 import { HostLogin } from './host-login.ts';
+import { startHostReports } from './host-report.ts';
 import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
 import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
 
-export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log' | 'epochDirectories'>;
+export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log' | 'epochDirectories'> & {
+  /** The agent's version, which an enrolled host reports. */
+  readonly version?: string;
+};
 
 /**
  * Starts an agent. It does not wait for the cluster, and keeps the process alive until it stops.
@@ -37,7 +44,7 @@ export async function startAgent(config: AgentConfig, environment: AgentEnvironm
     const epochDirectories = [config.stateDirectory, ...(environment.epochDirectories ?? [])];
     const context = openAgentContext({ ...environment, epochDirectories, refreshIntervalMs: config.refreshIntervalMs });
     const closeMetrics = config.metrics && (await serveMetrics(config.metrics, getStatus));
-    agent = new Agent(context, config, async () => {
+    agent = new Agent(context, config, environment.version ?? 'unknown', async () => {
       closeMetrics?.();
       context.client.close();
       await unlock();
@@ -55,22 +62,28 @@ export class Agent {
   readonly #context: AgentContext;
   readonly #config: AgentConfig;
   readonly #host: HostLogin;
-  readonly #workloads = new Map<string, { readonly spec: WorkloadSpec; readonly workload: Workload }>();
-  readonly #health: { readonly [name in 'configuration' | 'revocation']: ItemHealth };
+  readonly #readPlacement: ReturnType<typeof createPlacementReader>;
+  readonly #workloads = new Map<string, { readonly spec: WorkloadSpec | ServiceSpec; readonly workload: Workload }>();
+  readonly #health: { readonly [name in 'configuration' | 'revocation']: ItemHealth } & {
+    readonly report?: ItemHealth;
+  };
   readonly #cleanup: RefreshLoop;
+  readonly #reports: RefreshLoop | undefined;
   readonly #stopping = new AbortController();
   #reloading: Promise<void> = Promise.resolve();
 
   /** Use {@link startAgent}. */
-  constructor(context: AgentContext, config: AgentConfig, release: () => Promise<void>) {
+  constructor(context: AgentContext, config: AgentConfig, version: string, release: () => Promise<void>) {
     this.#context = context;
     this.#config = config;
     this.#host = new HostLogin(context, config);
+    this.#readPlacement = createPlacementReader(this.#host.session);
     this.#health = {
       configuration: createLoggedHealth(context.log, { item: 'configuration' }),
       revocation: createLoggedHealth(context.log, { item: 'revocation' }),
+      ...(config.host === undefined ? {} : { report: createLoggedHealth(context.log, { item: 'report' }) }),
     };
-    for (const spec of config.workloads) this.#start(spec);
+    for (const spec of [...config.workloads, ...config.services]) this.#start(spec);
     this.#cleanup = this.#health.revocation.startLoop('clean up after a removed workload', async () => {
       await cleanUpRemovedWorkloads(context, config, {
         host: this.#host.session,
@@ -78,6 +91,8 @@ export class Agent {
       });
       return Infinity;
     });
+    const getReport = () => ({ agent_version: version, services: this.listServiceReports() });
+    this.#reports = this.#health.report && startHostReports(this.#host.session, this.#health.report, getReport);
     this.stopped = once(this.#stopping.signal, 'abort')
       .then(() => this.#shutDown())
       .then(release);
@@ -91,7 +106,18 @@ export class Agent {
       failures,
     }));
     const workloads = [...this.#workloads.values()].map(({ workload }) => workload.status());
-    return { items: [this.#host.status(), ...own], workloads };
+    return { items: [this.#host.status(), ...own], workloads, isLoggedIn: this.#host.isLoggedIn };
+  }
+
+  /** Returns the state of each service, for the host's report to the cluster. */
+  listServiceReports(): readonly HostServiceReport[] {
+    return [...this.#workloads.values()].flatMap(({ spec, workload }) => {
+      if (!('service' in spec)) return [];
+      const { service, isReady, items } = workload.status();
+      const failed = items.find(({ error }) => error !== undefined);
+      const error = failed === undefined ? '' : `${failed.name}: ${failed.error}`;
+      return [{ name: spec.service, version: service?.version ?? 0, ready: isReady, error }];
+    });
   }
 
   /**
@@ -114,12 +140,15 @@ export class Agent {
 
   async #apply(config: AgentConfig): Promise<void> {
     if (this.#stopping.signal.aborted) return;
-    const describeSettings = (settings: AgentConfig): string => JSON.stringify({ ...settings, workloads: [] });
+    const describeSettings = (settings: AgentConfig): string =>
+      JSON.stringify({ ...settings, workloads: [], services: [] });
     if (describeSettings(config) !== describeSettings(this.#config))
-      throw new Error('a setting outside workloads has changed; restart the agent to apply the configuration');
-    const specs = new Map(config.workloads.map((spec) => [spec.name, spec]));
+      throw new Error(
+        'a setting outside workloads and services has changed; restart the agent to apply the configuration',
+      );
+    const specs = new Map([...config.workloads, ...config.services].map((spec) => [spec.name, spec]));
     const changed = [...this.#workloads].filter(([name, { spec }]) => !isDeepStrictEqual(spec, specs.get(name)));
-    for (const spec of config.workloads) if (!this.#workloads.has(spec.name)) this.#start(spec);
+    for (const spec of specs.values()) if (!this.#workloads.has(spec.name)) this.#start(spec);
     await Promise.all(
       changed.map(async ([name, { workload }]) => {
         await workload.stop({ revoke: false });
@@ -132,20 +161,23 @@ export class Agent {
     this.#context.log('info', 'reloaded the configuration');
   }
 
-  #start(spec: WorkloadSpec): void {
-    const workload = startWorkload(this.#context, {
-      ...spec,
+  #start(spec: WorkloadSpec | ServiceSpec): void {
+    const options = {
       directory: join(this.#config.directory, spec.name),
       stateDirectory: getWorkloadStateDirectory(this.#config, spec.name),
-      login: { kind: 'host', host: this.#host.session },
-    });
+      login: { kind: 'host', host: this.#host.session, readPlacement: this.#readPlacement },
+    } as const;
+    const workload =
+      'service' in spec
+        ? startService(this.#context, { ...spec, ...options })
+        : startWorkload(this.#context, { ...spec, ...options });
     this.#workloads.set(spec.name, { spec, workload });
   }
 
   async #shutDown(): Promise<void> {
     await this.#reloading;
     const stops = [...this.#workloads.values()].map(({ workload }) => workload.stop({ revoke: false }));
-    await Promise.allSettled([...stops, this.#cleanup.stop()]);
+    await Promise.allSettled([...stops, this.#cleanup.stop(), this.#reports?.stop()]);
     await this.#host.stop();
   }
 }

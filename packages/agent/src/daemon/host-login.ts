@@ -52,6 +52,11 @@ export class HostLogin {
     return this.#session.client;
   }
 
+  /** Whether the cluster has accepted the host's token, and the last request for it has succeeded. */
+  get isLoggedIn(): boolean {
+    return this.#health.hasResult && this.#health.error === undefined;
+  }
+
   status(): ItemStatus {
     const { error, failures } = this.#health;
     return { name: 'login', expiresMs: this.#session.client.getTokenExpiresMs(), error, failures };

@@ -8,6 +8,8 @@ export interface AgentStatus {
   /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */
   readonly items: readonly ItemStatus[];
   readonly workloads: readonly WorkloadStatus[];
+  /** Undefined for the CSI driver, which has no login of its own. */
+  readonly isLoggedIn?: boolean;
 }
 
 /** Serves `/metrics` without TLS or authentication, and returns a function that stops it. */

@@ -24,8 +24,13 @@ export async function readAgentStatus(
       // An older agent, which runs until it is restarted after an upgrade, lists no files.
       .map((workload) => ({ ...workload, files: workload.files ?? [] }));
     const isReady =
-      status !== undefined && workloads.length >= new Set(names).size && workloads.every((one) => one.isReady);
+      status !== undefined && workloads.length >= new Set(names).size && isAgentReady({ ...status, workloads });
     if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };
     await sleep(controlPollIntervalMs);
   }
+}
+
+/** Reports whether every workload is ready. An agent without workloads is ready once its host has logged in. */
+export function isAgentReady({ workloads, isLoggedIn = true }: AgentStatus): boolean {
+  return workloads.length === 0 ? isLoggedIn : workloads.every(({ isReady }) => isReady);
 }

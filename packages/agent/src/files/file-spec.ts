@@ -1,9 +1,10 @@
 // Declares one file of a workload: where its fields come from, and how they are written.
+import type { Mapping } from '../run/mappings.ts';
 
 export interface FileSpec {
   /** A name within the workload's directory, without a slash. */
   readonly name: string;
-  /** Only a template can have more than one. Equal sources of a workload share one lease or certificate. */
+  /** Only a template and a service's variables can have more than one. Equal sources of a workload share one lease or certificate. */
   readonly sources: readonly FileSource[];
   readonly format: FileFormat;
 }
@@ -35,6 +36,10 @@ export type FileFormat =
   | { readonly kind: 'pem' }
   | { readonly kind: 'pkcs12'; readonly password: string; readonly isTrustStore: boolean }
   | { readonly kind: 'field'; readonly field: string }
+  /** A service's variables. The file's sources are the mappings' different paths, in their order. */
+  | { readonly kind: 'variables'; readonly mappings: readonly Mapping[] }
+  /** The file has no source. */
+  | { readonly kind: 'text'; readonly text: string }
   | TemplateFormat;
 
 export interface TemplateFormat {

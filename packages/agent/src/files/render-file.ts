@@ -4,6 +4,8 @@ import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
+import { buildVariables } from '../run/environment.ts';
+import { listPaths, type Mapping } from '../run/mappings.ts';
 import { renderTemplate } from '../templates/render-template.ts';
 import { fieldListLengthMax } from '../workload/limits.ts';
 import type { FileFormat } from './file-spec.ts';
@@ -20,14 +22,23 @@ export interface RenderedFile {
  * @throws If a field that the format needs is missing or malformed.
  */
 export function renderFile(format: FileFormat, sources: readonly JsonObject[]): RenderedFile {
-  const [fields = {}] = sources;
-  if (format.kind === 'pkcs12') return renderKeyStore(format, fields);
-  const input = format.kind === 'template' ? renderTemplate(format, sources) : renderText(format, fields);
+  if (format.kind === 'pkcs12') return renderKeyStore(format, sources[0] ?? {});
+  const input = renderText(format, sources);
   return { input, encode: () => input };
 }
 
-function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' | 'template' }>, fields: JsonObject): string {
+function renderText(
+  format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>,
+  sources: readonly JsonObject[],
+): RenderedFile['input'] {
+  const [fields = {}] = sources;
   switch (format.kind) {
+    case 'template':
+      return renderTemplate(format, sources);
+    case 'variables':
+      return renderVariables(format.mappings, sources);
+    case 'text':
+      return format.text;
     case 'env':
       return formatEnvFile(toVariables(fields, format.prefix));
     case 'json':
@@ -39,6 +50,12 @@ function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' | 'tem
     default:
       return format satisfies never;
   }
+}
+
+function renderVariables(mappings: readonly Mapping[], sources: readonly JsonObject[]): string {
+  const paths = listPaths(mappings);
+  const variables = buildVariables(mappings, (path) => sources[paths.indexOf(path)] ?? {});
+  return formatEnvFile([...variables].map(([name, value]) => ({ name, value })));
 }
 
 function renderKeyStore(

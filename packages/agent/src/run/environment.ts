@@ -26,7 +26,7 @@ export function buildVariables(
       const other = variables.get(name)?.path ?? path;
       if (kind === 'secret' && isReservedVariable(name))
         throw new MappingError(
-          `${subject} would set ${name}, which is reserved; if you intend that, add -env ${choice}`,
+          `${subject} would set ${name}, which is reserved; ${mapping.isFromService ? 'change the prefix or rename the field' : `if you intend that, add -env ${choice}`}`,
         );
       if (other !== path || (variables.get(name)?.field ?? field) !== field)
         throw new MappingError(

@@ -3,22 +3,22 @@ import { constants } from 'node:os';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
-import type { BackgroundError } from '@lockstep/client/rotation/refresh-loop';
+import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { LoginMethod } from '../login/login-methods.ts';
-import { openSource, type Source } from '../sources/source.ts';
+import type { SourceClient, SourceOptions } from '../sources/source.ts';
 import { CommandProcess, type CommandResult } from './command-process.ts';
-import { buildVariables } from './environment.ts';
 import { ignoreSignalsIn, type Inheritance, restoreOpenFilesLimit } from './inheritance.ts';
 import { cleanupTimeoutMs, warningIntervalMs } from './limits.ts';
 import { type Mapping, MappingError } from './mappings.ts';
 import { RunSession } from './run-session.ts';
+import { type ReadMappings, RunSources } from './run-sources.ts';
 import { isFromTerminal, isStopSignal, listForwardedSignals } from './signals.ts';
 
 export interface RunOptions {
   readonly connection: ClientOptions;
   /** If set, `connection` must have no token. */
   readonly login: LoginMethod | undefined;
-  readonly mappings: readonly Mapping[];
+  readonly mappings: readonly Mapping[] | ReadMappings;
   /** The program and its arguments. */
   readonly command: readonly string[];
   /** A secret replaces an inherited variable of the same name. */
@@ -60,12 +60,12 @@ export async function runWithSecrets(options: RunOptions): Promise<CommandResult
 class Run {
   readonly #options: RunOptions;
   readonly #client: Client;
-  /** One source per path, so that a user name and a password come from the same lease. */
-  readonly #sources = new Map<string, Source>();
+  readonly #sources = new RunSources((path) => this.#buildSourceOptions(path));
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
   readonly #warnedAtMs = new Map<string, number>();
   readonly #session: RunSession;
+  #mappingsPoll: RefreshLoop | undefined;
   #process: CommandProcess | undefined;
   #variables: ReadonlyMap<string, string> = new Map();
   /** Set while the command is being stopped for a restart. */
@@ -106,40 +106,17 @@ class Run {
 
   /** Logs in, and reads all secrets. Returns a result if a signal has ended the run. */
   async openSources(): Promise<CommandResult | undefined> {
-    const { mappings, restart, now } = this.#options;
-    const shared = {
-      now,
-      signal: this.#startCancelled.signal,
-      pollIntervalMs: restart?.pollIntervalMs,
-      onChange: restart && (() => this.#restartIfChanged()),
-    };
-    const client = this.#session.open();
-    const results = await Promise.allSettled(
-      [...new Set(mappings.map(({ path }) => path))].map(async (path) => {
-        const onRefresh = (): void => this.#session.noteSuccess(path);
-        const onError = (error: BackgroundError): void => {
-          this.#warn(error);
-          this.#session.noteFailure(path, error);
-        };
-        try {
-          this.#sources.set(path, await openSource(await client, { ...shared, path, onRefresh, onError }));
-        } catch (error) {
-          if (!(error instanceof RequestError)) throw error;
-          const origin = mappings.find((mapping) => mapping.path === path)?.origin;
-          throw new RequestError({ ...error.outcome, message: `${origin}: ${error.message}` });
-        }
-      }),
-    );
-    if (results.every(({ status }) => status === 'fulfilled')) await this.#session.watch(this.#sources);
-    if (this.#stopSignal !== undefined) return { kind: 'signaled', signal: this.#stopSignal };
-    // A failed login is reported once, and not for each secret.
-    await client;
-    const errors: readonly Error[] = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-    const [first] = errors;
-    if (first instanceof RequestError)
-      throw new RequestError({ ...first.outcome, message: errors.map(({ message }) => message).join('\n') });
-    if (first !== undefined) throw first;
-    return undefined;
+    const { mappings, restart } = this.#options;
+    try {
+      const client = await this.#session.open();
+      const isFixed = typeof mappings !== 'function';
+      await this.#sources.use(client, isFixed ? mappings : await mappings(client, this.#startCancelled.signal));
+      await this.#session.watch(this.#sources.byPath);
+      if (!isFixed && restart !== undefined) this.#followMappings(client, mappings, restart.pollIntervalMs);
+    } catch (error) {
+      if (this.#stopSignal === undefined) throw error;
+    }
+    return this.#stopSignal === undefined ? undefined : { kind: 'signaled', signal: this.#stopSignal };
   }
 
   /** Runs the command until it ends for a reason other than a restart. */
@@ -147,8 +124,8 @@ class Run {
     const { inheritance, restart, log, onValues } = this.#options;
     const { environment, descriptors } = inheritance;
     const command = ignoreSignalsIn(this.#options.command, inheritance);
-    this.#variables = this.#buildVariables();
-    for (const [path, source] of this.#sources)
+    this.#variables = this.#sources.buildVariables();
+    for (const [path, source] of this.#sources.byPath)
       if (Object.values(source.revealFields()).every((value) => value === null)) log(`${path} has no fields`);
     restoreOpenFilesLimit(inheritance);
     while (this.#expiry === undefined) {
@@ -167,9 +144,7 @@ class Run {
       this.#restarting = undefined;
       if (this.#stopSignal !== undefined) return result;
       // Other secrets may have changed while the command was stopping.
-      if (this.#updateVariables() === undefined) continue;
-      const revocations = [...this.#sources.values()].map((source) => source.revokeReplaced());
-      this.#background = Promise.all([this.#background, ...revocations]).then(() => undefined);
+      if (this.#updateVariables() !== undefined) this.#revokeReplaced();
     }
     await this.#expiry.stopping;
     const message = `the command was stopped, because ${this.#expiry.reason}`;
@@ -180,13 +155,44 @@ class Run {
     this.#hasEnded = true;
     this.#warnedAtMs.clear();
     this.#cancelRequestsLater();
+    this.#startCancelled.abort();
+    await this.#mappingsPoll?.stop();
     // Leases end with their token.
-    const revoke = !this.#session.hasTokenEnded;
-    await Promise.all([...this.#sources.values()].map((source) => source.close({ revoke })));
+    await this.#sources.close({ revoke: !this.#session.hasTokenEnded });
     await this.#background;
     await this.#session.close();
     this.#requestsCancelled.abort();
     this.#client.close();
+  }
+
+  #buildSourceOptions(path: string): SourceOptions {
+    const { restart, now } = this.#options;
+    return {
+      path,
+      now,
+      signal: this.#startCancelled.signal,
+      pollIntervalMs: restart?.pollIntervalMs,
+      onChange: restart && (() => this.#restartIfChanged()),
+      onRefresh: () => this.#session.noteSuccess(path),
+      onError: (error) => {
+        this.#warn(error);
+        this.#session.noteFailure(path, error);
+      },
+    };
+  }
+
+  #followMappings(client: SourceClient, readMappings: ReadMappings, intervalMs: number): void {
+    const run = async (signal: AbortSignal): Promise<number> => {
+      await this.#sources.use(client, await readMappings(client, signal));
+      this.#restartIfChanged();
+      return intervalMs;
+    };
+    const onError = (error: BackgroundError): void => this.#warn(error);
+    this.#mappingsPoll = new RefreshLoop({ action: "follow the service's definition", run, onError }, intervalMs);
+  }
+
+  #revokeReplaced(): void {
+    this.#background = Promise.all([this.#background, this.#sources.revokeReplaced()]).then(() => undefined);
   }
 
   #cancelRequestsLater(): void {
@@ -202,8 +208,10 @@ class Run {
     const { restart, stopTimeoutMs, log } = this.#options;
     if (restart === undefined || this.#process === undefined || this.#restarting !== undefined) return;
     if (this.#hasEnded || (this.#stopSignal ?? this.#expiry) !== undefined) return;
-    const changed = this.#updateVariables() ?? [];
-    if (changed.length === 0) return;
+    const changed = this.#updateVariables();
+    if (changed === undefined) return;
+    // A source may have been replaced with one that has the same values.
+    if (changed.length === 0) return this.#revokeReplaced();
     log(`restarting the command, because ${changed.join(', ')} changed`);
     this.#restarting = this.#process.stop(stopTimeoutMs);
   }
@@ -212,7 +220,7 @@ class Run {
   #updateVariables(): readonly string[] | undefined {
     const before = this.#variables;
     try {
-      this.#variables = this.#buildVariables();
+      this.#variables = this.#sources.buildVariables();
     } catch (error) {
       if (!(error instanceof MappingError)) throw error;
       this.#options.log(`the command keeps its variables: ${error.message}`);
@@ -220,10 +228,6 @@ class Run {
     }
     const names = new Set([...before.keys(), ...this.#variables.keys()]);
     return [...names].filter((name) => before.get(name) !== this.#variables.get(name));
-  }
-
-  #buildVariables(): ReadonlyMap<string, string> {
-    return buildVariables(this.#options.mappings, (path) => this.#sources.get(path)?.revealFields() ?? {});
   }
 
   #warn({ action, message }: BackgroundError): void {

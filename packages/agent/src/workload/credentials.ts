@@ -12,7 +12,7 @@ import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { revocationDelayMsDefault, secretsBytesMax, tokenVersionLength } from './limits.ts';
-import type { HostSession, SpiffeSpec, WorkloadOptions } from './options.ts';
+import type { HostSession, Requester, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret, type SavedSecretOptions } from './saved-secret.ts';
 import { SavedSession } from './saved-session.ts';
@@ -261,14 +261,19 @@ export class WorkloadCredentials {
   }
 }
 
-function planLogin({ login, spiffe, files, hasTokenFile, apiProxy }: WorkloadOptions): LoginPlan {
-  const needsToken =
+function planLogin({ login, spiffe, files, hasTokenFile, apiProxy, needsToken = false }: WorkloadOptions): LoginPlan {
+  const usesToken =
     hasTokenFile || apiProxy !== undefined || files.some(({ sources }) => sources.some(({ kind }) => kind !== 'svid'));
-  if (login.kind === 'own' || spiffe === undefined || !needsToken) return login;
+  if (login.kind === 'own' || spiffe === undefined || !(needsToken || usesToken)) return login;
+  return { kind: 'svid', host: login.host, login: buildSvidLogin(login.host, spiffe) };
+}
+
+/** Returns the login of a workload with a JWT-SVID that its host mints. */
+export function buildSvidLogin(host: Requester, spiffe: SpiffeSpec): LoginMethod {
   const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
   // A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections.
-  const jwt = async (): Promise<string> => (await mintJwtSvid(login.host, spiffe, [audience])).revealText();
-  return { kind: 'svid', host: login.host, login: { method: 'jwt', mount, role, jwt } };
+  const jwt = async (): Promise<string> => (await mintJwtSvid(host, spiffe, [audience])).revealText();
+  return { method: 'jwt', mount, role, jwt };
 }
 
 function describeIdentity({ connection }: AgentContext, { spiffe, access }: WorkloadOptions, plan: LoginPlan): string {

@@ -24,6 +24,14 @@ export interface WorkloadSpec {
   readonly revocationDelayMs?: number | undefined;
 }
 
+/** What the machine or the pod decides about a service. Its definition in the cluster supplies the files and the identity. */
+export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files'> & {
+  /** The service's name in the cluster. */
+  readonly service: string;
+  /** Says why `access` is not that of the service's user. */
+  readonly note?: string | undefined;
+};
+
 /** A listener in the workload's directory that adds the workload's token to API requests. */
 export interface ApiProxySpec {
   /** Whether a client's own token is replaced with the workload's. */
@@ -61,6 +69,8 @@ export interface WorkloadOptions extends WorkloadSpec {
   /** A directory of this workload that only the agent can enter. It keeps keys, tokens and leases across restarts. */
   readonly stateDirectory: string;
   readonly login: WorkloadLogin;
+  /** Makes a workload with `spiffe` log in, even if no file needs its token. */
+  readonly needsToken?: boolean;
 }
 
 export interface Workload {
@@ -84,6 +94,12 @@ export interface WorkloadStatus {
   readonly spiffeId: string | undefined;
   readonly files: readonly FileStatus[];
   readonly items: readonly ItemStatus[];
+  /** Set if the workload is a service. */
+  readonly service?: Pick<ServiceSpec, 'note'> & {
+    readonly name: string;
+    /** The version of the definition in use, or 0 if there is none. */
+    readonly version: number;
+  };
 }
 
 /** What a workload gets if it reads one of its files now. It holds no secret. */
@@ -107,7 +123,7 @@ export interface FileStatus {
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
-  /** `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
+  /** `definition`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
   readonly name: string;
   /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;

@@ -44,6 +44,7 @@ export class StateFile<State> {
 
   async remove(): Promise<void> {
     await this.#writing;
+    this.#writtenDigest = undefined;
     rmSync(this.#directory, { recursive: true, force: true });
   }
 

@@ -12,7 +12,15 @@ import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentia
 import { DeliveredFiles } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
 import { deliveryDelayMs, firstDeliveryWaitMsMax, firstReloadWaitMsMax } from './limits.ts';
-import type { FileStatus, ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
+import type {
+  FileStatus,
+  HostSession,
+  ItemStatus,
+  SpiffeSpec,
+  Workload,
+  WorkloadOptions,
+  WorkloadStatus,
+} from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
@@ -28,8 +36,13 @@ import { listCredentials, type RetiredCredential, revokeCredentials, type Worklo
  * const workload = startWorkload(context, { name, directory, stateDirectory, access, login, files, hasTokenFile: true });
  * await workload.ready;
  */
-export function startWorkload(context: AgentContext, options: WorkloadOptions): Workload {
+export function startWorkload(context: AgentContext, options: WorkloadOptions): StartedWorkload {
   return new RunningWorkload(context, options);
+}
+
+export interface StartedWorkload extends Workload {
+  /** The workload's own session, if it has one. It is never the host's. */
+  readonly session: HostSession | undefined;
 }
 
 /** The files in the directory, and the credentials that they replace. */
@@ -38,8 +51,9 @@ interface Delivery extends FileSet {
   readonly sequences: BundleSequences;
 }
 
-class RunningWorkload implements Workload {
+class RunningWorkload implements StartedWorkload {
   readonly ready: Promise<void>;
+  readonly session: HostSession | undefined;
   readonly #context: AgentContext;
   readonly #options: WorkloadOptions;
   readonly #files: readonly WorkloadFile[];
@@ -88,6 +102,7 @@ class RunningWorkload implements Workload {
     const session = this.#credentials.getOwnSession();
     const proxy = apiProxy && session && new ApiProxy(context, { ...apiProxy, directory, session });
     this.#apiProxy = proxy;
+    this.session = session;
     this.#loops = {
       directory: this.#getHealth('directory').startLoop('write the files', (signal) => this.#deliver(signal)),
       reload: this.#getHealth('reload').startLoop('reload the workload', (signal) => this.#reload(signal)),

@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { CommandResult } from '@lockstep/agent/run/command-process';
 import { formatMasks, writeToRunner } from '@lockstep/agent/run/github-masks';
 import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
-import type { RunLogin } from '@lockstep/agent/run/login-option';
 import { type Mapping, MappingError, parseMappings } from '@lockstep/agent/run/mappings';
 import { type RunOptions, runWithSecrets } from '@lockstep/agent/run/run-with-secrets';
+import type { ServiceMappingsOptions } from '@lockstep/agent/run/service-mappings';
 import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
@@ -15,21 +15,27 @@ import { createApiClient, readClientCertificate } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { selectStandardProxy } from '../proxy-variables.ts';
 import { createConnectionError } from '../request-failure.ts';
+import {
+  addServiceHint,
+  agentConfigDefault,
+  listAgentAddresses,
+  type LoginFlags,
+  selectLogin,
+  toGlobalOptions,
+} from '../run-login.ts';
 import { describeTokenSource } from '../token-source.ts';
-import { type ClientSettings, type GlobalOptions, resolveClientSettings } from '../settings.ts';
+import { type ClientSettings, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readTextFile } from '../text-input.ts';
 
-interface RunFlags extends GlobalOptions {
+interface RunFlags extends LoginFlags {
   readonly env?: readonly string[];
   readonly file?: readonly string[];
   readonly restart?: boolean;
   readonly pollInterval?: string;
   readonly stopTimeout?: string;
   readonly keepToken?: boolean;
-  readonly login?: string;
   readonly mask?: boolean;
 }
 
@@ -40,6 +46,7 @@ const attemptsMax = 8;
 /** Builds the `lockstep run` command, which runs a program with secrets in its environment. */
 export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('run', 'run a command with secrets in its environment', [
+    'lockstep run -service shop-orders -- npm start',
     'lockstep run -env APP=secret/app/db -env DB=database/creds/orders -- npm start',
     'lockstep run -env PGUSER=database/creds/orders#username -env PGPASSWORD=database/creds/orders#password -- psql',
     'lockstep run -login approle,role_id=web,secret_id_file=secret-id -restart -- ./server',
@@ -48,20 +55,25 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the program and its arguments')
     .option(
+      '--service <name>',
+      "set the service's variables, and log in as the service in a CI job, in a pod or on an enrolled host",
+    )
+    .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
+    .option(
       '--env <mapping>',
       'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD sets one variable; repeatable',
       collectRepeatedOption,
     )
     .option(
       '-f, --file <file>',
-      `a file with one mapping per line; repeatable (default without --env: ${mappingFileDefault})`,
+      `a file with one mapping per line; repeatable (default without --env and --service: ${mappingFileDefault})`,
       collectRepeatedOption,
     )
     .option(
       '--login <method,key=value,...>',
       "log in with a method and the keys of the agent's login, or with github-actions or gitlab",
     )
-    .option('--restart', 'restart the command when a value changes or a lease cannot be renewed')
+    .option('--restart', 'restart the command when a variable changes or a lease cannot be renewed')
     .option('--poll-interval <duration>', 'with --restart: how often to check for changes (default: 10s)')
     .option(
       '--stop-timeout <duration>',
@@ -84,12 +96,17 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
 
 async function runCommand(args: readonly string[], flags: RunFlags, terminal: Terminal): Promise<CommandResult> {
   if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
-  const { login, variable } = (await parseLogin(flags, terminal)) ?? {};
+  const selected = await selectLogin(flags, terminal);
+  const { login, variable } = selected.kind === 'none' ? {} : selected;
+  // The agent's token goes only to the agent's cluster.
+  const agent = selected.kind === 'agent' ? (selected.settings ?? {}) : undefined;
   const given = resolveClientSettings(
-    flags,
+    agent === undefined ? flags : { ...toGlobalOptions(agent), ...flags },
     login ? { ...terminal, environment: removeTokens(terminal.environment) } : terminal,
   );
   const settings: ClientSettings = login ? { ...given, token: undefined, tokenSource: { kind: 'command' } } : given;
+  if (selected.kind === 'none' && selected.missing !== undefined && settings.token === undefined)
+    throw createLocalError(`cannot log in as the service "${flags.service}": ${selected.missing}`);
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
   const log = (message: string): void => terminal.printError(`lockstep: ${message}\n`);
@@ -98,10 +115,10 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   try {
     return await runWithSecrets({
       command: args,
-      mappings: readMappings(flags),
+      mappings: await selectMappings(flags, { hasAgent: agent !== undefined, log }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
-      connection: toConnection(settings),
+      connection: { ...toConnection(settings), ...(agent && listAgentAddresses(agent)) },
       login,
       inheritance: { ...inherited, environment },
       onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,
@@ -109,18 +126,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       now: Date.now,
     });
   } catch (error) {
-    throw toCliError(error, settings);
-  }
-}
-
-async function parseLogin({ login }: RunFlags, { environment }: Terminal): Promise<RunLogin | undefined> {
-  if (login === undefined) return undefined;
-  // Only this option needs the YAML library, which is slow to load.
-  const { parseLoginOption } = await import('@lockstep/agent/run/login-option');
-  try {
-    return parseLoginOption(login, environment, selectStandardProxy(environment));
-  } catch (error) {
-    throw error instanceof Error ? createLocalError(error.message) : error;
+    throw addServiceHint(toCliError(error, settings), flags, selected);
   }
 }
 
@@ -142,12 +148,25 @@ function requireIntactCommand(args: readonly string[], { parent }: Command): voi
     throw createLocalError('put the options first, then --, then the command');
 }
 
-function readMappings({ env = [], file = [] }: RunFlags): readonly Mapping[] {
-  const usesDefault = env.length === 0 && file.length === 0 && existsSync(mappingFileDefault);
+async function selectMappings(
+  flags: RunFlags,
+  options: Omit<ServiceMappingsOptions, 'overrides'>,
+): Promise<RunOptions['mappings']> {
+  const overrides = readMappings(flags);
+  if (flags.service === undefined) return overrides;
+  const { createServiceMappingsReader } = await import('@lockstep/agent/run/service-mappings');
+  return createServiceMappingsReader(flags.service, { ...options, overrides });
+}
+
+function readMappings({ service, env = [], file = [] }: RunFlags): readonly Mapping[] {
+  const usesDefault = service === undefined && env.length === 0 && file.length === 0 && existsSync(mappingFileDefault);
   const files = (usesDefault ? [mappingFileDefault] : file).map((name) => ({ name, text: readTextFile(name) }));
   const mappings = parseMappings(files, env);
-  if (mappings.length > 0) return mappings;
-  throw createLocalError('no secrets are mapped', `Add -env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`);
+  if (mappings.length > 0 || service !== undefined) return mappings;
+  throw createLocalError(
+    'no secrets are mapped',
+    `Add -service NAME or -env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`,
+  );
 }
 
 function parseRestart({ restart, pollInterval }: RunFlags): RunOptions['restart'] {

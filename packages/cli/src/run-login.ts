@@ -1,0 +1,76 @@
+// Selects the login of `lockstep run`. The modules that parse settings need the YAML library, which is slow to load, so they are
+// imported only for `-login` and `-service`.
+import { existsSync } from 'node:fs';
+import type { AgentSettings } from '@lockstep/agent/config/agent-config';
+import type { ServiceLogin } from '@lockstep/agent/run/service-login';
+import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/workload-name';
+import { shuffleAddresses } from '@lockstep/client/address-selector';
+import type { ClientOptions } from '@lockstep/client/client';
+import { CliError, createLocalError } from './failure.ts';
+import { selectStandardProxy } from './proxy-variables.ts';
+import type { GlobalOptions } from './settings.ts';
+import type { Terminal } from './terminal.ts';
+
+export interface LoginFlags extends GlobalOptions {
+  readonly login?: string;
+  readonly service?: string;
+  readonly agentConfig?: string;
+}
+
+export const agentConfigDefault = '/etc/lockstep/agent.yaml';
+
+/** @throws {CliError} If an option is invalid. */
+export async function selectLogin(flags: LoginFlags, { environment }: Terminal): Promise<ServiceLogin> {
+  const { login, service, agentConfig } = flags;
+  if (service !== undefined && !workloadNamePattern.test(service))
+    throw createLocalError(`-service must be a name of ${workloadNameRule}`);
+  // These options may select another cluster or namespace than that of the agent's token.
+  const usesAgent = (login ?? flags.address ?? flags.context ?? flags.namespace ?? flags.ns) === undefined;
+  if (agentConfig !== undefined && (service === undefined || !usesAgent))
+    throw createLocalError(
+      '-agent-config needs -service, and cannot be combined with -login, -address, -context or -namespace',
+    );
+  if (agentConfig !== undefined && !existsSync(agentConfig)) throw createLocalError(`${agentConfig} does not exist`);
+  try {
+    if (login !== undefined) {
+      const { parseLoginOption } = await import('@lockstep/agent/run/login-option');
+      return { kind: 'place', ...parseLoginOption(login, environment, selectStandardProxy(environment), service) };
+    }
+    if (service === undefined) return { kind: 'none', missing: undefined };
+    const { findServiceLogin } = await import('@lockstep/agent/run/service-login');
+    const agentFile = usesAgent ? (agentConfig ?? agentConfigDefault) : undefined;
+    return findServiceLogin(service, { environment, selectProxy: selectStandardProxy(environment), agentFile });
+  } catch (error) {
+    throw error instanceof Error ? createLocalError(error.message) : error;
+  }
+}
+
+/** Returns the options that select the agent's cluster. As in the agent, its file takes precedence over the variables. */
+export function toGlobalOptions({
+  addresses: [address] = [],
+  caFile,
+  namespace,
+}: Partial<AgentSettings>): GlobalOptions {
+  return { context: '', caCert: caFile, namespace, ...(address === undefined ? {} : { address }) };
+}
+
+/** Returns all nodes of the agent's file, so that a run fails over like the agent. */
+export function listAgentAddresses({
+  addresses,
+  fallbackAddresses = [],
+}: Partial<AgentSettings>): Partial<ClientOptions> {
+  return addresses === undefined ? {} : shuffleAddresses({ addresses, fallbackAddresses });
+}
+
+/** Adds to a failure how to find its cause. */
+export function addServiceHint(error: unknown, { service }: LoginFlags, login: ServiceLogin): unknown {
+  if (service === undefined || !(error instanceof CliError)) return error;
+  const hints = [
+    error.hint,
+    login.kind === 'none' && login.missing !== undefined
+      ? `The service's own login was not used: ${login.missing}.`
+      : undefined,
+    `To find what the service "${service}" lacks, run: lockstep service check ${service}`,
+  ];
+  return new CliError(error.exitCode, error.message, hints.filter(Boolean).join('\n'));
+}
