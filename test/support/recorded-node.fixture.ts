@@ -160,9 +160,10 @@ function createFeatures(
 ): Host['features'] {
   const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
   const plugins = { databasePlugins: [], pluginDirectory: undefined };
-  const checkSeals = defineRegionSealCheck({ memberQueries: new MemberQueries(rethrow), consensus, sealController });
+  const peers = { memberQueries: new MemberQueries(rethrow), consensus };
+  const checkSeals = defineRegionSealCheck({ ...peers, sealController });
   const flushMembers = createUseFlush(host, consensus);
-  const features = registerFeatures(host, { consensus, auditRoutes, plugins, members, checkSeals, flushMembers });
+  const features = registerFeatures(host, { ...peers, auditRoutes, plugins, members, checkSeals, flushMembers });
   return { ...features, mounts: [...features.mounts, ...(options.mounts?.(host) ?? [])] };
 }
 

@@ -103,16 +103,11 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
   const config = requireConfig(call.state);
   const role = findRole(call.state, name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" does not exist`);
-  const issuers = requireIssuers(call.state);
+  const issuers = requireSigningIssuers(call);
   const [roleField, roleSeconds] =
     kind === 'jwt' && role.jwtTtlSeconds > 0 ? ['jwt_ttl', role.jwtTtlSeconds] : ['ttl', role.ttlSeconds];
   const wantedSeconds = ttl || roleSeconds;
   const issuerSeconds = (issuers.active.endMs - roundDownToSecond(call.now)) / 1000;
-  if (issuerSeconds <= 0 || isMisdatedIssuer(call, issuers.active))
-    throw new LockstepError(
-      'unavailable',
-      `the issuer ${issuerSeconds <= 0 ? 'has expired' : 'is not valid yet'}; try again, and read the mount's rotation if this persists`,
-    );
   const seconds = Math.min(wantedSeconds, roleSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
   const limit =
     seconds === issuerSeconds
@@ -124,6 +119,17 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
   const expiresMs = roundDownToSecond(call.now) + 1000 * seconds;
   const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
   return { config, role, issuers, expiresMs, warnings, identity, links, logTimeMs: getLogTimeMs(call) };
+}
+
+/** Returns the mount's issuers. Throws `unavailable` if the active one is not valid now. */
+export function requireSigningIssuers(call: Call): Issuers {
+  const issuers = requireIssuers(call.state);
+  const hasExpired = issuers.active.endMs <= roundDownToSecond(call.now);
+  if (!hasExpired && !isMisdatedIssuer(call, issuers.active)) return issuers;
+  throw new LockstepError(
+    'unavailable',
+    `the issuer ${hasExpired ? 'has expired' : 'is not valid yet'}; try again, and read the mount's rotation if this persists`,
+  );
 }
 
 /** Mints one X.509-SVID, or a batch. If one request of a batch is invalid, none is returned. */

@@ -288,6 +288,11 @@ export const auditSearchTimeoutMs = 20_000;
 export const memberAuditSearchTimeoutMs = 22_000;
 /** Timeout for another node's diagnostic data. It is shorter than the 10 s that `lockstep debug` waits. */
 export const memberDiagnosticsTimeoutMs = 5_000;
+/** Maximum number of services whose denials a node keeps. With the next two limits, they take at most about 25 MB. */
+export const deniedServicesKeptMax = 1_000;
+/** Maximum number of distinct denials that a node keeps for a service's tokens, and again for its logins. */
+export const serviceDenialsKeptMax = 15;
+export const serviceDenialTextLengthMax = 256;
 /** Interval at which a member query checks that the node it waits for is still reachable. */
 export const memberQueryPeerCheckIntervalMs = 500;
 /** Maximum size of a node's response to a member query: half of a peer frame. */

@@ -10,6 +10,8 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { nextBasePort } from '../../support/cluster/ports.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { job, logInAsJob, prepareNamespace } from '../services/team.fixture.ts';
 
 // Tests the login, token, lease and database RPCs against a running node.
 const protos = loadProtos();
@@ -74,7 +76,12 @@ async function write(path: string, body: Message): Promise<Message> {
 async function call(
   name: string,
   message: Message,
-  { token = node.rootToken, over = defaultClient, key }: { token?: string; over?: Client; key?: string } = {},
+  {
+    token = node.rootToken,
+    over = defaultClient,
+    key,
+    namespace,
+  }: { token?: string; over?: Client; key?: string; namespace?: string } = {},
 ): Promise<Message> {
   const [service = '', method = ''] = name.split('/');
   const definition = getServiceDefinition(protos, service)[method];
@@ -82,6 +89,7 @@ async function call(
   const metadata = new Metadata();
   if (token !== '') metadata.set('authorization', `Bearer ${token}`);
   if (key !== undefined) metadata.set('idempotency-key', key);
+  if (namespace !== undefined) metadata.set('x-vault-namespace', namespace);
   return await new Promise((resolve, reject) => {
     over.makeUnaryRequest(
       definition.path,
@@ -326,5 +334,23 @@ test('contains and releases a token', async () => {
   await call(`${service}/ReleaseContainment`, { principal });
   expect(await call(`${service}/ListContainments`, {})).toMatchObject({
     containments: [{ reason: 'leaked', state: 'released' }],
+  });
+});
+
+test('checks a service, and reports its denials', async () => {
+  const service = 'lockstep.sys.v1.ServicesService';
+  const admin = await new Session(node, node.rootToken).createTenant('shop');
+  await prepareNamespace(admin);
+  await admin.write('identity/group/name/shop', { policies: ['admin'] });
+  await admin.write('sys/services/orders', { owner: 'shop', runs_on: job, env: { KEY: 'secret/orders#key' } });
+  await (await logInAsJob(admin, 'orders')).call('GET', 'secret/data/other');
+  const options = { namespace: 'shop' };
+  expect(await call(`${service}/CheckService`, { name: 'orders', kinds: ['secret'] }, options)).toMatchObject({
+    ok: false,
+    steps: [{ result: 'failed', missing_secret: { mount: 'secret', path: 'orders', fields: ['key'] } }],
+  });
+  expect(await call(`${service}/GetServiceStatus`, { name: 'orders' }, options)).toMatchObject({
+    credentials: { tokens: 1 },
+    denials: [{ operation: 'read', path: 'secret/other' }],
   });
 });

@@ -110,16 +110,8 @@ export async function decideLeafIssuance(
 ): Promise<Decision<PkiFact>> {
   const { profile } = found;
   const { role } = profile;
-  const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
+  const { signer, names, serialNumber, userIds, validity } = validateLeafRequest(call, found, values, request);
   const { issuer } = signer;
-  const { names, serialNumber, userIds } = withRoleInErrors(found.name, () => checkSubject(call, request, found));
-  const validity = withRoleInErrors(found.name, () =>
-    computeLeafValidity(call, role, issuer, {
-      ttl: values.ttl,
-      notAfter: values.not_after,
-      notBefore: values.not_before,
-    }),
-  );
   const serialBytes = generateSerial(call.random);
   const certificate = await signLeafCertificate(call, {
     issuer,
@@ -151,6 +143,25 @@ export async function decideLeafIssuance(
     },
     values,
   );
+}
+
+type LeafSubject = Pick<LeafRequest, 'names' | 'serialNumber' | 'userIds'>;
+
+/** Selects the issuer, and checks the names and the validity period against the role. It signs nothing. */
+export function validateLeafRequest(
+  call: Call,
+  found: ResolvedRole,
+  values: ValidityParams & IssuerPathParams,
+  request: LeafSubject,
+): ReturnType<typeof checkSubject> & Pick<SignedLeaf, 'signer' | 'validity'> {
+  const { role } = found.profile;
+  const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
+  const requested = { ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
+  return withRoleInErrors(found.name, () => ({
+    signer,
+    ...checkSubject(call, request, found),
+    validity: computeLeafValidity(call, role, signer.issuer, requested),
+  }));
 }
 
 /** A signed leaf certificate, with the metadata needed to store and return it. */
@@ -209,7 +220,7 @@ export function listCommonNameAndSans({ commonName, alternatives }: ValidatedNam
 
 function checkSubject(
   call: Call,
-  request: LeafRequest,
+  request: LeafSubject,
   { profile }: ResolvedRole,
 ): Pick<LeafRequest, 'serialNumber' | 'userIds'> & { names: ReturnType<typeof checkNames> } {
   const { role } = profile;

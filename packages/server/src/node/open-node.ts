@@ -364,7 +364,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
   const checkSeals = defineRegionSealCheck(dependencies);
   const flushMembers: NodeContext['flushMembers'] = () => node.flushMembers();
-  const features = { consensus, auditRoutes, plugins: config, members, checkSeals, flushMembers };
+  const features = { ...dependencies, auditRoutes, plugins: config, members, checkSeals, flushMembers };
   const host = new Host({
     ...dependencies,
     scheduler: new TurnScheduler(),

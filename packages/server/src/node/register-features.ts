@@ -12,6 +12,7 @@ import { policyEngine } from '@lockstep/policy/engine';
 import { internalMountId, clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { registeredEngines } from '../apply/mount-engines.ts';
 import type { FlushMembers } from '../features/access/uses/evidence.ts';
+import type { MemberQueries } from '../features/cluster/member-queries.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { attachSessionCookie, sessionRoutes } from '../features/console/session-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
@@ -26,6 +27,11 @@ import { PluginCatalog, type PluginSettings } from '../features/plugins/plugin-c
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
 import { regionRoutes } from '../features/regions/region-routes.ts';
 import type { RegionSealCheck } from '../features/seals/region-seals.ts';
+import type { OpenGroup } from '../features/hosts/group-requests.ts';
+import { createHostRoutes, withInvitationTimers } from '../features/hosts/routes.ts';
+import { createServiceDiagnosisRoutes } from '../features/services/diagnosis/routes.ts';
+import { openHostGroup } from '../features/services/open-host-group.ts';
+import { createServiceRoutes } from '../features/services/routes.ts';
 import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
@@ -49,6 +55,7 @@ export interface FeatureOptions {
   readonly plugins: PluginSettings;
   readonly checkSeals: RegionSealCheck;
   readonly flushMembers: FlushMembers;
+  readonly memberQueries: MemberQueries;
   readonly members: Pick<
     MemberRouteDependencies,
     'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'memberSealer' | 'raftTimings'
@@ -88,7 +95,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
         engine: createMfaEngine(createMfaEngineHost(host)),
         isNamespaced: true,
       },
-      { path: 'identity/', id: mounts.identity, engine: identity, isNamespaced: true },
+      ...createServiceMounts(host, options),
       { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine, isNamespaced: true },
       { path: 'sys/', id: internalMountId, engine: toolsEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
@@ -111,6 +118,20 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
     attachSessionCookie: (context, reply) => attachSessionCookie(host, context, reply),
     databasePlugins: () => plugins.list(),
   };
+}
+
+/** Returns the routes of services and hosts, and the identity store, whose timers end the invitations of hosts. */
+function createServiceMounts(host: Host, options: FeatureOptions): HostFeatures['mounts'] {
+  const mounts = rootNamespaceMounts;
+  const services = createServiceRoutes(host, createServiceDiagnosisRoutes(host, options));
+  const openGroup: OpenGroup = (call, group) => openHostGroup(host, call, group);
+  const hosts = createHostRoutes(host, { consensus: options.consensus, openGroup });
+  const identityStore = withInvitationTimers(host, identity, openGroup);
+  return [
+    { path: 'identity/', id: mounts.identity, engine: identityStore, isNamespaced: true },
+    { path: 'sys/', id: mounts.identity, engine: hosts, isNamespaced: true },
+    { path: 'sys/', id: mounts.service, engine: services, isNamespaced: true },
+  ];
 }
 
 function clusterRoutes(host: LogWriter, { consensus, members }: FeatureOptions): Engine {

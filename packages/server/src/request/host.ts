@@ -44,6 +44,7 @@ import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './host-interfaces.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
+import { ServiceDenialLog } from './service-denials.ts';
 import { UseQueue } from './uses/use-queue.ts';
 import { UseRecorder } from './uses/use-recorder.ts';
 import { getTenantId, readScope } from './scope.ts';
@@ -59,6 +60,8 @@ export interface HostOptions {
   /** The scheduler of this thread. */
   readonly scheduler: TurnScheduler;
   readonly loginFailures: Pick<LoginFailureLog, 'record' | 'listRecent'>;
+  /** A worker sends its denials to the main thread. By default, the host has its own log. */
+  readonly serviceDenials?: Host['serviceDenials'];
   /** Receives the uses of this thread. A worker's queue outlives its hosts. By default, the host has its own. */
   readonly useQueue?: UseQueue;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
@@ -82,6 +85,7 @@ export interface HostOptions {
 export class Host implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
   readonly loginFailures: HostOptions['loginFailures'];
+  readonly serviceDenials: Pick<ServiceDenialLog, 'record' | 'read'>;
   readonly uses: UseRecorder;
   readonly acls: AclCache = new AclCache();
   /**
@@ -107,6 +111,7 @@ export class Host implements Authorizer, EngineRunner {
     this.audit = options.audit;
     this.uses = new UseRecorder(this, options.useQueue ?? new UseQueue());
     this.loginFailures = options.loginFailures;
+    this.serviceDenials = options.serviceDenials ?? new ServiceDenialLog();
     this.tokens = createTokenEngineHost(this, options.sealController);
     this.sessionEncryptor = new ClientHeldValueEncryptor(options.sealController, 'session');
     this.tokenEngine = createTokenEngine(this.tokens);

@@ -72,6 +72,7 @@ export function createMainThreadMethods(
     getJoinCredentials: hooks.getJoinCredentials,
     reportCompleted: onCompleted,
     reportLoginFailure: (failure) => host.loginFailures.record(failure),
+    reportServiceDenial: (denial) => host.serviceDenials.record(denial),
     reportShedConnections: hooks.onConnectionsShed,
     reportTrace: (traced) => node.traces?.add(traced),
     reportCorruption: onCorruption,

@@ -8,6 +8,7 @@ import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/repli
 import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import type { RejectedRequest } from '../../request/api-request.ts';
 import type { LoginFailure } from '../../request/login/login-failures.ts';
+import type { RecordedServiceDenial } from '../../request/service-denials.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 import type { UnsavedUses } from '../../request/uses/use-queue.ts';
@@ -100,6 +101,7 @@ export interface MainThreadMethods extends RelayMethods {
   /** Reports a request that ran in the worker, for the metrics and the log. */
   readonly reportCompleted: (request: CompletedRequest) => void;
   readonly reportLoginFailure: (failure: LoginFailure) => void;
+  readonly reportServiceDenial: (denial: RecordedServiceDenial) => void;
   readonly reportShedConnections: (count: number) => void;
   readonly reportTrace: (traced: TracedRequest) => void;
   readonly reportCorruption: (reason: string) => void;

@@ -75,6 +75,7 @@ export function createWorkerHost({
       record: (failure) => main.channel.notify('reportLoginFailure', failure),
       listRecent: requireMainThread,
     },
+    serviceDenials: { record: (denial) => main.channel.notify('reportServiceDenial', denial), read: requireMainThread },
     resources: { forMount: () => requireMainThread, countOpenCircuitBreakers: () => 0 },
     environment,
     random: createPooledRandom(),

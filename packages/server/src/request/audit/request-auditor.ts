@@ -112,6 +112,11 @@ export class RequestAuditor {
     });
   }
 
+  /** Returns the token of an authenticated request, even if the request was then denied. */
+  findCallerToken(request: ApiRequest): Token | undefined {
+    return this.#callers.get(request)?.token;
+  }
+
   /** Records what authorization has found out about the caller. Does nothing for an unauthenticated request. */
   updateCaller(request: ApiRequest, found: Partial<Omit<CallerAccess, 'token'>>): void {
     const access = this.#callers.get(request);

@@ -16,8 +16,9 @@ import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { describeLoginFailure } from '../login/login-failures.ts';
+import { describeLoginFailure, type LoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, rootScope } from '../scope.ts';
+import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';
@@ -89,9 +90,20 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       (cause: unknown) => host.toErrorResponse(cause, request),
     );
     // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
-    if (login !== undefined) setImmediate(() => host.loginFailures.record(login));
+    if (progress !== undefined) setImmediate(recordFailure, host, request, { error, login, nowMs: progress.now });
     return response;
   }
+}
+
+/** Keeps a failed login for operators, and a service's denial for its owner. */
+function recordFailure(
+  host: Host,
+  request: ScopedRequest,
+  failure: { readonly error: unknown; readonly login: LoginFailure | undefined; readonly nowMs: number },
+): void {
+  if (failure.login !== undefined) host.loginFailures.record(failure.login);
+  const denial = describeServiceDenial({ ...failure, request, token: host.audit.findCallerToken(request) });
+  if (denial !== undefined) host.serviceDenials.record(denial);
 }
 
 /** A resolved request, with the resolution for its first attempt and the writer of its audit lines. */

@@ -62,8 +62,13 @@ export function toStoredUse(host: Pick<StateReader, 'state' | 'time'>, observed:
   };
   // The name of an existing KV secret is stored in any case.
   if (use.revision !== undefined || capability === 'login') return use;
-  const kept = unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
+  const kept = omitUnrecordedName(path);
   return kept === path ? use : mergeUse(use, kept.slice(start));
+}
+
+/** Returns the path, or only its folder if the rest may be a secret or an ID that is used once. */
+export function omitUnrecordedName(path: string): string {
+  return unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
 }
 
 /** Reads the role now, because it may be changed or deleted while its credentials are valid. */

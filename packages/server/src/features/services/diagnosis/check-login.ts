@@ -1,0 +1,136 @@
+// Checks that the service can log in and obtain its SPIFFE identity, and resolves the permissions that its token would have.
+import { findAliasByName } from '@lockstep/auth/identity/read-identity';
+import { findBundle, findConfig as findLoginConfig } from '@lockstep/auth/spiffe/config';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { encodeNamespaceId } from '@lockstep/contract/ids';
+import { getStringArrayField, type JsonObject } from '@lockstep/contract/json';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import { requireSigningIssuers } from '@lockstep/engine-spiffe/mint';
+import { findConfig } from '@lockstep/engine-spiffe/records';
+import type { Acl } from '@lockstep/policy/acl';
+import { defaultPolicyName } from '@lockstep/policy/built-in';
+import { getLoginMount } from '@lockstep/service/login-role';
+import { getServicePath, getServiceRoleName, spiffeAuthMount, spiffeMount } from '@lockstep/service/names';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { resolvePermissions } from '../../../request/authenticate.ts';
+import { isEntityContained } from '../../access/holder.ts';
+import { findDenial, openMount, type ServiceContext } from './context.ts';
+import { listCallers } from './instances.ts';
+import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
+
+/** What a login of the service would result in. */
+export interface ServiceLogin {
+  readonly rolePath: string;
+  readonly role: JsonObject | undefined;
+  /** Empty until the first login. */
+  readonly entityId: string;
+  /** From the role's stored policies and the entity's. Undefined if the role is missing or the entity is disabled. */
+  readonly acl: Acl | undefined;
+}
+
+const askSecurity = 'ask a security engineer, who can run lockstep contain status';
+
+export async function resolveLogin(context: ServiceContext): Promise<ServiceLogin> {
+  const { host, scope, service } = context;
+  const rolePath = `${getLoginMount(service.definition.runs_on)}role/${getServiceRoleName(service.name)}`;
+  const role = await context.readRole(rolePath);
+  const entityId = await findEntityId(context);
+  if (role === undefined) return { rolePath, role, entityId, acl: undefined };
+  const added = role['token_no_default_policy'] === true ? [] : [defaultPolicyName];
+  const policies = [...getStringArrayField(role, 'token_policies'), ...added];
+  const token = { policies, entityId, namespace: encodeNamespaceId(scope.id) };
+  return { rolePath, role, entityId, acl: resolvePermissions(host, token, scope)?.acl };
+}
+
+/** The alias of a pod or a job is not known before its login, so the access inventory supplies the entity. */
+async function findEntityId(context: ServiceContext): Promise<string> {
+  const { host, scope, service } = context;
+  if (!('hosts' in service.definition.runs_on)) return (await listCallers(context)).items[0]?.entityId ?? '';
+  const mountAccessor = openMount(context, spiffeAuthMount)?.mount.accessor ?? '';
+  const alias = { mountAccessor, name: service.delivery.spiffe?.id ?? '', isGroupAlias: false };
+  return findAliasByName(host.state(scope.mounts.identity), alias)?.ownerId ?? '';
+}
+
+export async function checkLogin(context: ServiceContext, login: ServiceLogin): Promise<readonly ServiceCheckStep[]> {
+  return [{ kind: 'login', subject: login.rolePath, ...(await diagnoseLogin(context, login)) }];
+}
+
+async function diagnoseLogin(context: ServiceContext, { role, entityId, acl }: ServiceLogin): Promise<Finding> {
+  const { host, scope, service } = context;
+  const isOnHosts = 'hosts' in service.definition.runs_on;
+  const mountProblem = isOnHosts ? await checkSpiffeLoginMount(context) : undefined;
+  if (mountProblem !== undefined) return mountProblem;
+  if (role === undefined) return fail('the login role does not exist', restoreDerived);
+  if ((entityId !== '' && isEntityContained(host, scope, entityId)) || (isOnHosts && isIdContained(context)))
+    return fail('the service is contained', askSecurity);
+  if (acl === undefined)
+    return fail("the service's entity is disabled", `an operator must enable identity/entity/id/${entityId}`);
+  return (
+    findDenial(context, acl, getServicePath(service.name), 'read') ??
+    pass('the role exists, and its token may read the definition')
+  );
+}
+
+/** Returns undefined if the SPIFFE auth method accepts the JWT-SVIDs that the hosts mint. */
+async function checkSpiffeLoginMount(context: ServiceContext): Promise<Finding | undefined> {
+  const call = openMount(context, spiffeAuthMount, ['spiffe']);
+  if (call === undefined)
+    return fail(
+      `no spiffe auth method is enabled at ${spiffeAuthMount}`,
+      'an operator must enable it, and apply the service again',
+    );
+  const config = findLoginConfig(call.state);
+  const domain = context.service.delivery.spiffe?.id.split('/')[2];
+  const settings = `trust_domain=${domain} profile=local mount=${spiffeMount.slice(0, -1)} audience=lockstep`;
+  const refuse = (problem: string): Finding =>
+    fail(`${spiffeAuthMount} ${problem}`, `an operator must run lockstep write ${spiffeAuthMount}config ${settings}`);
+  if (config === undefined) return refuse('is not configured');
+  if (config.trustDomain !== domain) return refuse(`does not trust the domain ${domain}`);
+  if (config.audiences.length === 0) return refuse('has no audience, so it refuses every JWT-SVID');
+  return (await findBundle(call, config)) === undefined ? refuse('has no trust bundle') : undefined;
+}
+
+function isIdContained({ host, scope, service: { delivery } }: ServiceContext): boolean {
+  const principal = derivePrincipal(scope.id, 'login', delivery.spiffe?.id ?? '');
+  return readBlocks(host.state(clusterMounts.token), principal).some(({ releasedMs }) => releasedMs === 0);
+}
+
+/** Has no step if the namespace had no SPIFFE mount when the service was written. */
+export async function checkIdentity(
+  context: ServiceContext,
+  login: ServiceLogin,
+): Promise<readonly ServiceCheckStep[]> {
+  const { spiffe } = context.service.delivery;
+  if (spiffe === null) return [];
+  const nextStep = 'an operator must look at lockstep spiffe rotation status';
+  const finding = await failOnError(nextStep, () => diagnoseIdentity(context, spiffe, login));
+  return [{ kind: 'identity', subject: spiffe.id, ...finding }];
+}
+
+async function diagnoseIdentity(
+  context: ServiceContext,
+  { id, role: rolePath }: { readonly id: string; readonly role: string },
+  { acl }: ServiceLogin,
+): Promise<Finding> {
+  const { name, definition } = context.service;
+  const call = openMount(context, spiffeMount, ['spiffe']);
+  const domain = call && findConfig(call.state)?.trustDomain;
+  if (call === undefined || domain === undefined)
+    return fail(
+      `no SPIFFE engine is configured at ${spiffeMount}`,
+      'an operator must set it up, and apply the service again',
+    );
+  if (!id.startsWith(`spiffe://${domain}/`)) return fail(`the trust domain is now ${domain}`, restoreDerived);
+  const { active } = requireSigningIssuers(call);
+  const role = await context.readRole(rolePath);
+  if (role === undefined) return fail(`the role ${rolePath} does not exist`, restoreDerived);
+  const isOnHosts = 'hosts' in definition.runs_on;
+  if (isOnHosts && !getStringArrayField(role, 'allowed_workloads').includes(name))
+    return fail(`the role ${rolePath} does not allow the service`, restoreDerived);
+  if (isIdContained(context)) return fail('the SPIFFE ID is contained', askSecurity);
+  return (
+    (isOnHosts ? undefined : findDenial(context, acl, `${rolePath}/mintx509`, 'update')) ??
+    pass(`${rolePath} can mint it, with an issuer that is valid until ${new Date(active.endMs).toISOString()}`)
+  );
+}

@@ -1,0 +1,107 @@
+// Checks that something runs where the service is declared, and what the agents there report.
+import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
+import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
+import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import { getLoginMount } from '@lockstep/service/login-role';
+import { hostSilenceMs } from '../../hosts/limits.ts';
+import { openMount, type ServiceContext } from './context.ts';
+import type { BoundedList, GroupHost } from './instances.ts';
+import { namedHostsMax, scannedHostsMax } from './limits.ts';
+import { fail, failOnError, type Finding, pass, warn } from './step.ts';
+
+export async function checkPlace(
+  context: ServiceContext,
+  hosts: BoundedList<GroupHost>,
+): Promise<readonly ServiceCheckStep[]> {
+  const place = context.service.definition.runs_on;
+  if (!('hosts' in place))
+    return [{ kind: 'place', subject: getLoginMount(place).slice(0, -1), ...(await checkAuthMount(context)) }];
+  const found = checkGroup(context, place.hosts, hosts.items);
+  const message = `${found.message}, among the first ${scannedHostsMax} hosts`;
+  const finding = hosts.isComplete
+    ? found
+    : warn(message, found.next_step || `lockstep host list -group ${place.hosts}`);
+  return [{ kind: 'place', subject: place.hosts, ...finding }];
+}
+
+async function checkAuthMount(context: ServiceContext): Promise<Finding> {
+  const place = context.service.definition.runs_on;
+  const path = getLoginMount(place);
+  const isKubernetes = 'kubernetes' in place;
+  const [type, ...others] = isKubernetes ? (['kubernetes'] as const) : (['jwt', 'oidc'] as const);
+  const call = openMount(context, path, [type, ...others]);
+  if (call === undefined)
+    return fail(
+      `no ${type} auth method is enabled there`,
+      `an operator must enable it at ${path}, and apply the service again`,
+    );
+  const nextStep = `an operator must write ${path}config`;
+  return await failOnError(nextStep, async () => {
+    if (isKubernetes) await resolveKubernetesCluster(call);
+    else if (findJwtConfig(call) === undefined) return fail('the auth method is not configured', nextStep);
+    return pass('the auth method is configured; only a login tests that it trusts the issuer');
+  });
+}
+
+/** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
+function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
+  const invite = `lockstep host invite -group ${group} HOST, and then lockstep agent enroll on that host`;
+  const naming = hosts.filter(({ report }) => report !== undefined);
+  const [contained = [], revoked = [], silent = [], working = []] = ['contained', 'revoked', 'silent', 'enrolled'].map(
+    (state) => naming.filter((host) => getCondition(host, call.now) === state),
+  );
+  const conclude = working.length === 0 ? fail : warn;
+  if (contained.length > 0)
+    return conclude(
+      `contained: ${nameHosts(contained)}`,
+      'ask a security engineer, who can run lockstep contain status',
+    );
+  if (revoked.length > 0)
+    return conclude(`the login was revoked: ${nameHosts(revoked)}`, `lockstep host remove HOST, then ${invite}`);
+  if (silent.length > 0)
+    return conclude(
+      `no report for ${hostSilenceMs / 60_000} minutes: ${nameHosts(silent)}`,
+      'run lockstep agent status on each host, or lockstep host remove for one that is gone',
+    );
+  if (working.length > 0) return pass(`named by the agent on ${nameHosts(working)}`);
+  if (!hosts.some(({ state }) => state === 'enrolled')) return fail('no host is enrolled in the group', invite);
+  return fail(
+    'no agent in the group names the service',
+    `add "services: [${service.name}]" to the agent's file on a host, and reload the agent`,
+  );
+}
+
+function getCondition({ state, last_contact_time: time }: GroupHost, nowMs: number): string {
+  return state === 'enrolled' && !(Date.parse(time ?? '') > nowMs - hostSilenceMs) ? 'silent' : state;
+}
+
+function nameHosts(hosts: readonly GroupHost[]): string {
+  const named = hosts.slice(0, namedHostsMax).map(({ name }) => name);
+  return named.join(', ') + (hosts.length > named.length ? ` and ${hosts.length - named.length} more` : '');
+}
+
+/** Returns a step for each distinct problem that a working host's agent reports, with the failures first. */
+export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]): readonly ServiceCheckStep[] {
+  const problems = hosts.flatMap((host) => {
+    const finding = getCondition(host, context.call.now) === 'enrolled' ? diagnoseAgent(context, host) : undefined;
+    return finding === undefined ? [] : { host, finding };
+  });
+  return [...Map.groupBy(problems, ({ finding }) => finding.message).values()]
+    .flatMap((same): readonly ServiceCheckStep[] =>
+      same
+        .slice(0, 1)
+        .map(({ finding }) => ({ kind: 'place', subject: nameHosts(same.map(({ host }) => host)), ...finding })),
+    )
+    .sort((a, b) => Number(b.result === 'failed') - Number(a.result === 'failed'))
+    .slice(0, namedHostsMax);
+}
+
+function diagnoseAgent({ service: { version } }: ServiceContext, { report }: GroupHost): Finding | undefined {
+  if (report === undefined) return undefined;
+  const nextStep = 'the agent retries by itself; if this remains, run lockstep agent status on the host';
+  if (!report.ready)
+    return fail(`the agent has not delivered the service: ${report.error || 'it is starting'}`, nextStep);
+  if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);
+  if (report.version === version) return undefined;
+  return warn(`the agent delivers version ${report.version} of the definition, and not version ${version}`, nextStep);
+}

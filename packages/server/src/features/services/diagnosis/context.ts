@@ -1,0 +1,61 @@
+import type { Call, Capability } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
+import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
+import { type Need, resolveNeeds } from '@lockstep/service/needs';
+import { parseDefinition } from '@lockstep/service/parse-definition';
+import type { ServiceError } from '@lockstep/service/service-error';
+import type { Host } from '../../../request/host.ts';
+import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
+import { getCallScope, type Scope } from '../../../request/scope.ts';
+import { createMountFinder } from '../environment.ts';
+import { NestedRequests } from '../nested-requests.ts';
+import { requireService, type StoredService } from '../read-services.ts';
+import { fail, type Finding, restoreDerived } from './step.ts';
+
+/** The inputs of a check or a status. */
+export interface ServiceContext {
+  readonly host: Host;
+  readonly call: Call;
+  readonly scope: Scope;
+  readonly service: StoredService;
+  /** An error stands for a path whose mount has been removed or replaced. */
+  readonly needs: readonly (Need | ServiceError)[];
+  /** Returns the data of a role, or undefined if it does not exist. No policy applies. */
+  readonly readRole: (path: string) => Promise<JsonObject | undefined>;
+}
+
+/** @throws {LockstepError} `not-found` if there is no such service. */
+export function createServiceContext(host: Host, call: Call, name: string): ServiceContext {
+  const scope = getCallScope(call);
+  const service = requireService(host, scope, name);
+  const needs = resolveNeeds(parseDefinition(name, service.definition), createMountFinder(host, scope));
+  return { host, call, scope, service, needs, readRole: (path) => new NestedRequests(host, call).read(path) };
+}
+
+/** Returns an internal call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
+export function openMount(
+  { host, call, scope }: ServiceContext,
+  path: string,
+  kinds?: readonly string[],
+): Call | undefined {
+  const mount = findMountByPath(host.state(scope.mounts.system), path);
+  if (mount?.view.path !== path || kinds?.includes(mount.kind) === false) return undefined;
+  return host.createInternalCall(mount.view, call.now, call.signal);
+}
+
+/** Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed. */
+export function findDenial(
+  { host, scope }: ServiceContext,
+  acl: Acl | undefined,
+  path: string,
+  capability: Capability,
+): Finding | undefined {
+  if (acl === undefined || getEffectiveCapabilities(acl, canonicalizePath(host, scope, path)).includes(capability))
+    return undefined;
+  return fail(
+    `the service's token may not ${capability} ${path}`,
+    `${restoreDerived}; if this remains, an operator must remove a deny rule from the default policy or the service's entity`,
+  );
+}

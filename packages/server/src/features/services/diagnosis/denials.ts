@@ -1,0 +1,79 @@
+// Collects a service's denials from the memory of all members.
+import { serviceFactVersion } from '@lockstep/contract/fact-version';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import type { Call } from '@lockstep/contract/engine';
+import type { ServiceDenial } from '@lockstep/contract/service-reports';
+import type { Consensus } from '@lockstep/core/port';
+import { getLoginMount } from '@lockstep/service/login-role';
+import { memberDiagnosticsTimeoutMs } from '../../../limits.ts';
+import type { Host } from '../../../request/host.ts';
+import { resolveKvPath } from '../../../request/kv-path.ts';
+import { getTenantId } from '../../../request/scope.ts';
+import { isRepetition, type ServiceDenialHistory } from '../../../request/service-denials.ts';
+import { formatTime } from '../../access/reports/context.ts';
+import type { MemberQueries } from '../../cluster/member-queries.ts';
+import type { ServiceContext } from './context.ts';
+import type { GroupHost } from './instances.ts';
+import { reportedDenialsMax } from './limits.ts';
+
+/** The history of each member, or undefined for one that did not answer. */
+export type MemberDenials = readonly (ServiceDenialHistory | undefined)[];
+
+export interface DenialQueryOptions {
+  readonly memberQueries: MemberQueries;
+  readonly consensus: Pick<Consensus, 'status' | 'callMember'>;
+}
+
+/** Serves this node's denials to the other members, and returns the function that asks all members. */
+export function defineDenialQuery(
+  host: Pick<Host, 'serviceDenials'>,
+  { memberQueries, consensus }: DenialQueryOptions,
+): (call: Call, service: string) => Promise<MemberDenials> {
+  const query = memberQueries.define(consensus, {
+    topic: 'service-denials',
+    since: serviceFactVersion,
+    timeoutMs: memberDiagnosticsTimeoutMs,
+    handle: (request: { readonly namespace: NamespaceId; readonly service: string; readonly nowMs: number }) => ({
+      kind: 'denials' as const,
+      ...host.serviceDenials.read(request.namespace, request.service, request.nowMs),
+    }),
+  });
+  return async ({ namespace, now, signal }, service) => {
+    const request = { namespace: namespace.id, service, nowMs: now };
+    const outcomes = await query(consensus.status().members, () => request, signal, getTenantId(namespace));
+    return outcomes.map((outcome) => (outcome.kind === 'denials' ? outcome : undefined));
+  };
+}
+
+/** Merges the members' denials, newest first, and adds to `notes` if some may be missing. */
+export function formatDenials(
+  { host, scope, service }: ServiceContext,
+  members: MemberDenials,
+  hosts: readonly GroupHost[],
+  notes: Set<string>,
+): readonly ServiceDenial[] {
+  const {
+    createdMs,
+    definition: { runs_on: place },
+  } = service;
+  const all = members
+    .flatMap((history) => history?.denials ?? [])
+    // An earlier service of this name, or a role of this name in another mount, may belong to another team.
+    .filter(({ atMs }) => atMs >= createdMs)
+    .filter(({ operation, path }) => operation !== 'login' || path === `${getLoginMount(place)}login`)
+    .sort((a, b) => b.atMs - a.atMs);
+  const distinct = all.filter((denial, at) => all.findIndex((other) => isRepetition(denial, other)) === at);
+  const incompleteUntilMs = Math.max(
+    distinct[reportedDenialsMax]?.atMs ?? 0,
+    ...members.map((history) => history?.incompleteUntilMs ?? 0),
+  );
+  if (members.includes(undefined)) notes.add('A node did not answer, so the denials that it served are missing.');
+  if (incompleteUntilMs > createdMs)
+    notes.add(`Denials before ${formatTime(incompleteUntilMs)} may be missing; the audit log has all of them.`);
+  return distinct.slice(0, reportedDenialsMax).map(({ atMs, operation, path, hostId, user, reason }) => {
+    const hostName = hosts.find(({ entity_id: id }) => id !== '' && id === hostId)?.name ?? '';
+    const { shortPath, apiPath } = resolveKvPath(host, scope, path);
+    const instance = 'hosts' in place && operation !== 'login' ? hostName : user;
+    return { time: formatTime(atMs), operation, path: apiPath === path ? shortPath : path, instance, reason };
+  });
+}

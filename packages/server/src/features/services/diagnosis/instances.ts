@@ -1,0 +1,54 @@
+// Finds where a service runs: in the reports of its group's hosts, and in the access inventory.
+import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
+import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import type { UseCaller } from '../../../apply/uses/facts.generated.ts';
+import { iterateUsesOfPath } from '../../access/uses/read-uses.ts';
+import { scanGroupHosts } from '../../hosts/read-hosts.ts';
+import type { ServiceContext } from './context.ts';
+import { scannedHostsMax, scannedUsesMax } from './limits.ts';
+
+/** A host without the reports of other services. */
+export interface GroupHost extends Omit<EnrolledHost, 'services'> {
+  /** Undefined if the host's agent does not name the service. */
+  readonly report: HostServiceReport | undefined;
+}
+
+export interface BoundedList<T> {
+  readonly items: readonly T[];
+  readonly isComplete: boolean;
+}
+
+/** Lists the hosts of the service's group. A service that does not run on hosts has none. */
+export async function listGroupHosts({ host, call, service }: ServiceContext): Promise<BoundedList<GroupHost>> {
+  const place = service.definition.runs_on;
+  const items: GroupHost[] = [];
+  for await (const { services, ...one } of 'hosts' in place ? scanGroupHosts(host, call, place.hosts) : []) {
+    if (items.length === scannedHostsMax) return { items, isComplete: false };
+    items.push({ ...one, report: services.find(({ name }) => name === service.name) });
+  }
+  return { items, isComplete: true };
+}
+
+/**
+ * Lists the callers that logged in to the service's role and used one of `paths`, the latest first. An agent always reads the
+ * definition, so that path comes first.
+ */
+export async function listCallers(
+  context: ServiceContext,
+  paths: readonly string[] = [],
+): Promise<BoundedList<UseCaller>> {
+  const { host, scope, service } = context;
+  const found = new Map<string, { readonly caller: UseCaller; readonly lastMs: number }>();
+  const finish = (isComplete: boolean): BoundedList<UseCaller> => ({
+    items: [...found.values()].sort((a, b) => b.lastMs - a.lastMs).map(({ caller }) => caller),
+    isComplete,
+  });
+  let count = 0;
+  for (const path of [getServicePath(service.name), ...paths])
+    for await (const { caller, lastMs } of iterateUsesOfPath(host, scope, path)) {
+      if (++count > scannedUsesMax) return finish(false);
+      const isOwn = caller.loginMount === service.loginMount && caller.role === getServiceRoleName(service.name);
+      if (isOwn && lastMs > (found.get(caller.id)?.lastMs ?? 0)) found.set(caller.id, { caller, lastMs });
+    }
+  return finish(true);
+}
