@@ -49,9 +49,19 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./commands/server.ts')).buildServerCommand(terminal),
   },
   {
+    names: ['service'],
+    section: 'deliver',
+    load: async ({ connect }) => (await import('./commands/service.ts')).buildServiceCommand(connect),
+  },
+  {
     names: ['agent'],
     section: 'deliver',
     load: async (context) => (await import('./commands/agent.ts')).buildAgentCommand(context),
+  },
+  {
+    names: ['host'],
+    section: 'deliver',
+    load: async ({ connect }) => (await import('./commands/host.ts')).buildHostCommand(connect),
   },
   {
     names: ['csi-driver'],

@@ -47,7 +47,7 @@ function show(connect: SessionFactory): Command {
   ])
     .argument(
       '<path|name>',
-      'a path, name, SPIFFE ID, accessor, database user or serial number; - reads a token from stdin',
+      'a path, name, service, SPIFFE ID, accessor, database user or serial number; - reads a token from stdin',
     )
     .addOption(new Option('--kind <kind>', 'the meaning of an ambiguous name').choices(kinds))
     .action(async (argument: string, options: ReportOptions, self: Command) => {

@@ -122,6 +122,7 @@ async function listArgumentValues(
   if (/^(read|write|patch|list|scan|delete|path-help)$/.test(path)) return await listApiPaths(api, current);
   if (path.startsWith('kv ') || path === 'access outdated') return await listKvPaths(api, current, options.mount);
   if (argument.name() === 'principal') return await listKeys(api, 'identity/entity/name');
+  if (argument.name() === 'service') return await listKeys(api, 'sys/services');
   if (argument.name() === 'containment') return await listContainedNames(api);
   if (path === 'access show')
     return (await Promise.all([listKvPaths(api, current), listKeys(api, 'identity/entity/name')])).flat();

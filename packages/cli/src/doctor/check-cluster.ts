@@ -11,6 +11,7 @@ import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } fr
 import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
 import { checkSecretRotations } from './secret-rotations.ts';
+import { checkServices } from './services.ts';
 import { checkTimeWithoutToken } from './time.ts';
 
 /**
@@ -51,6 +52,7 @@ export async function checkCluster(
       ...(await checkAuthorities(api, new Date())),
       ...(await checkContainments(api)),
       ...(await checkSecretRotations(api)),
+      ...(await checkServices(api)),
     ];
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

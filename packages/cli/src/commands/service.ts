@@ -1,0 +1,160 @@
+import type { ServiceStatus } from '@lockstep/contract/service-reports';
+import type { Command } from 'commander';
+import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
+import { decodeReport } from '../access/read-report.ts';
+import { printReport } from '../access/report-command.ts';
+import type { ApiClient } from '../api.ts';
+import { command, type SessionFactory } from '../command.ts';
+import { requireConfirmation } from '../confirm.ts';
+import { createLocalError, runCheck } from '../failure.ts';
+import { requireCurrentNamespace } from '../namespaces.ts';
+import { formatJson, printResponse } from '../output.ts';
+import { compareServices, formatComparison, type ServiceReference } from '../services/compare.ts';
+import { formatCheck, formatService, formatServiceList, formatStatus } from '../services/format-services.ts';
+import { checkService, getServicePath, listServices, readService } from '../services/requests.ts';
+
+/** Builds the `lockstep service` command. `lockstep apply` declares the services. */
+export function buildServiceCommand(connect: SessionFactory): Command {
+  return command('service', 'list, check and compare services; lockstep apply declares them', [
+    'lockstep service list',
+    'lockstep service check shop-orders',
+    'lockstep service compare staging production',
+  ])
+    .addCommand(list(connect))
+    .addCommand(read(connect))
+    .addCommand(check(connect))
+    .addCommand(status(connect))
+    .addCommand(compare(connect))
+    .addCommand(remove(connect));
+}
+
+function list(connect: SessionFactory): Command {
+  return command('list', 'list the services that the token can read', []).action(
+    async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const services = await listServices(api.forLookup());
+      if (services.length === 0) await requireCurrentNamespace(api.forLookup());
+      terminal.print(format === 'json' ? formatJson(services) : formatServiceList(services));
+    },
+  );
+}
+
+function read(connect: SessionFactory): Command {
+  return command('read', "print a service's definition and its derived objects", ['lockstep service read shop-orders'])
+    .argument('<service>')
+    .action(async (name: string, _options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const service = await readService(api.forLookup(), name);
+      terminal.print(format === 'json' ? JSON.stringify(service, null, 2).concat('\n') : formatService(service));
+    });
+}
+
+function check(connect: SessionFactory): Command {
+  return command('check', 'test all that a service needs, and name the first missing piece; creates no credential', [
+    'lockstep service check shop-orders',
+  ])
+    .argument('<service>')
+    .addHelpText('after', '\nExits with 0 if no step fails, 2 if one does, and 1 on an error.')
+    .action(async (name: string, _options: object, self: Command) => {
+      const session = connect(self);
+      await runCheck(session.exitWith, async () => {
+        const report = await checkService(session.api.forLookup(), name);
+        printReport(session, report, formatCheck(report));
+        return report.ok ? 'none' : 'found';
+      });
+    });
+}
+
+function status(connect: SessionFactory): Command {
+  return command('status', 'show where a service runs, what it last received, and its recent denials', [
+    'lockstep service status shop-orders',
+  ])
+    .argument('<service>')
+    .action(async (name: string, _options: object, self: Command) => {
+      const session = connect(self);
+      const response = await session.api.forLookup().call('read', `${getServicePath(name)}/status`);
+      const report = decodeReport<ServiceStatus>(response);
+      printReport(session, report, formatStatus(report));
+    });
+}
+
+const compareHelp = `
+An environment is a namespace relative to the current one, or / for the root namespace. CONTEXT: before it selects
+another cluster. Comparing the fields of a secret needs the read capability on its subkeys or its data.
+
+Exits with 0 if nothing is missing, 2 if something is, 3 if something could not be compared, and 1 on an error.`;
+
+function compare(connect: SessionFactory): Command {
+  return command(
+    'compare',
+    'list the services, variables, files and fields that an environment lacks; reads no value',
+    [
+      'lockstep service compare staging production',
+      'lockstep service compare staging: production:shop',
+      'lockstep service compare -services orders-staging orders',
+      'lockstep service compare -services staging/orders production/orders',
+    ],
+  )
+    .argument('<from>', 'the environment that works')
+    .argument('<to>', 'the environment to check')
+    .option('--services', 'compare two services, each as NAME or ENVIRONMENT/NAME')
+    .addHelpText('after', compareHelp)
+    .action(async (from: string, to: string, options: { readonly services?: boolean }, self: Command) => {
+      const session = connect(self);
+      const open = (text: string): Promise<ApiClient> => openEnvironment(connect, self, text);
+      await runCheck(session.exitWith, async () => {
+        const pairs =
+          options.services === true
+            ? [[await locateService(open, from), await locateService(open, to)] as const]
+            : await pairServices(await open(from), await open(to));
+        if (pairs.length === 0) throw createLocalError(`${from} has no service that the token can read`);
+        const comparison = await compareServices(pairs);
+        printReport(session, comparison, formatComparison(comparison, [from, to]));
+        if (comparison.missing.length > 0) return 'found';
+        return comparison.unknown.length > 0 ? 'unknown' : 'none';
+      });
+    });
+}
+
+/** Returns the client for `[CONTEXT:]NAMESPACE`. Throws if the namespace does not exist. */
+async function openEnvironment(connect: SessionFactory, self: Command, text: string): Promise<ApiClient> {
+  const [, context, namespace = ''] = /^(?:([^:]+):)?(.*)$/s.exec(text) ?? [];
+  const api = connect(self, context === undefined ? {} : { context })
+    .api.forLookup()
+    .inNamespace(namespace);
+  await requireCurrentNamespace(api);
+  return api;
+}
+
+async function locateService(open: (text: string) => Promise<ApiClient>, text: string): Promise<ServiceReference> {
+  const start = Math.max(text.lastIndexOf('/'), text.indexOf(':')) + 1;
+  return { api: await open(text.slice(0, start)), name: text.slice(start) };
+}
+
+async function pairServices(
+  from: ApiClient,
+  to: ApiClient,
+): Promise<readonly (readonly [ServiceReference, ServiceReference])[]> {
+  return (await listServices(from)).map(({ name }) => [
+    { api: from, name },
+    { api: to, name },
+  ]);
+}
+
+function remove(connect: SessionFactory): Command {
+  const cmd = command('delete', 'delete a service and its derived objects, and revoke its tokens; its secrets remain', [
+    'lockstep service delete shop-orders',
+  ]);
+  return addImpactOptions(cmd)
+    .argument('<service>')
+    .action(async (name: string, options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const path = getServicePath(name);
+      if (!(await approveChange(session, { operation: 'delete', path }, { ...options, yes: true }))) return;
+      // An owner's token usually may not ask for the impact, so the question does not depend on it.
+      if (terminal.isInteractive === true && options.yes !== true)
+        await requireConfirmation(terminal, `delete the service ${name} and revoke its tokens`);
+      printResponse(terminal, await api.call('delete', path), { format, done: `Success! Deleted service: ${name}` });
+    });
+}

@@ -1,0 +1,91 @@
+// Owners and agents choose much of this text, so all of it passes through `formatLines` or `formatSection`.
+import type {
+  Service,
+  ServiceCheck,
+  ServiceInstance,
+  ServicePlace,
+  ServiceStatus,
+} from '@lockstep/contract/service-reports';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
+import { formatPrintable, formatTable } from '../output.ts';
+import type { ListedService } from './requests.ts';
+
+const toPage = <T>(items: readonly T[]) => ({ items, total: items.length });
+
+export function formatServiceList(services: readonly ListedService[]): string {
+  const rows = services.map(({ name, owner, runs_on: place, version, updated_time: time }) =>
+    [name, owner, formatPlace(place), version, formatTime(time)].map(formatPrintable),
+  );
+  return formatMultiColumnTable(['Name', 'Owner', 'Runs on', 'Version', 'Updated (UTC)'], rows);
+}
+
+export function formatService(service: Service): string {
+  const { env = {}, files = {}, peers = [], delivery } = service;
+  const rows = {
+    name: service.name,
+    owner: service.owner,
+    runs_on: formatPlace(service.runs_on),
+    peers: peers.join(', '),
+    spiffe_id: delivery.spiffe?.id ?? '',
+    version: service.version,
+    updated_time: service.updated_time,
+  };
+  return [
+    formatTable(Object.entries(rows).flatMap(([key, value]) => (value === '' ? [] : [[key, formatPrintable(value)]]))),
+    formatSection('Variables', toPage(Object.entries(env)), { Name: ([name]) => name, From: ([, from]) => from }),
+    formatSection('Files', toPage(Object.entries(files)), {
+      Name: ([name]) => name,
+      Settings: ([, file]) => JSON.stringify(file),
+    }),
+    formatSection('Derived objects', toPage(service.derived), { Path: (path) => path }),
+  ].join('');
+}
+
+function formatPlace(place: ServicePlace): string {
+  if ('hosts' in place) return `hosts ${place.hosts}`;
+  if ('kubernetes' in place) return `kubernetes ${place.kubernetes}`;
+  const [kind, { repository, branch }] = 'github' in place ? ['github', place.github] : ['gitlab', place.gitlab];
+  return `${kind} ${repository}, branch ${branch}`;
+}
+
+/** Formats each step, and ends with the first failure. */
+export function formatCheck({ name, ok, steps }: ServiceCheck): string {
+  const lines = steps.flatMap(({ kind, subject, result, message, next_step: next }) => [
+    `${(result === 'failed' ? 'FAILED' : result).padEnd(9)}${kind} ${subject}: ${message}`,
+    next === '' ? '' : `         → ${next}`,
+  ]);
+  const first = steps.find(({ result }) => result === 'failed');
+  const warnings = steps.filter(({ result }) => result === 'warning').length;
+  const verdict = ok
+    ? [`${name} has all that it needs${warnings === 0 ? '' : `, with ${formatCount(warnings, 'warning')}`}.`]
+    : [`${name} fails first at ${first?.kind} ${first?.subject}: ${first?.message}`, `Next step: ${first?.next_step}`];
+  return `${formatLines(lines)}\n${formatLines(verdict)}`;
+}
+
+export function formatStatus({ name, version, instances, credentials, denials, notes }: ServiceStatus): string {
+  const held = `${formatCount(credentials.tokens, 'token')} and ${formatCount(credentials.leases, 'lease')}`;
+  const columns = {
+    Kind: ({ kind }: ServiceInstance) => kind,
+    Name: (instance: ServiceInstance) => instance.name,
+    'Last seen (UTC)': ({ last_seen_time: time }: ServiceInstance) => formatTime(time) || 'never',
+    Agent: ({ report }: ServiceInstance) =>
+      report === undefined ? '' : `${report.ready ? 'ready' : 'not ready'}, version ${report.version}`,
+  };
+  const listDetails = ({ report, received }: ServiceInstance): readonly string[] => [
+    ...(report?.error ? [`error: ${report.error}`] : []),
+    ...received.map(({ path, time }) => `received ${path} at ${formatTime(time)}`),
+  ];
+  return [
+    formatLines([`${name} is at version ${version}, and holds ${held}.`]),
+    formatSection('Instances', toPage(instances), columns, listDetails) ||
+      `\n${formatLines([`No instance has been seen. To find out why: lockstep service check ${name}`])}`,
+    formatSection('Recent denials', toPage(denials), {
+      'Time (UTC)': ({ time }) => formatTime(time),
+      Instance: ({ instance }) => instance,
+      Request: ({ operation, path }) => `${operation} ${path}`,
+      Reason: ({ reason }) => reason,
+    }),
+    notes.length === 0 ? '' : `\n${formatLines(notes.map((note) => `Note: ${note}`))}`,
+  ].join('');
+}

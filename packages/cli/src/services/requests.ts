@@ -1,0 +1,58 @@
+import type {
+  Service,
+  ServiceCheck,
+  ServiceCheckStep,
+  ServiceList,
+  ServiceSummary,
+} from '@lockstep/contract/service-reports';
+import { decodeReport } from '../access/read-report.ts';
+import { type ApiClient, listIfAny } from '../api.ts';
+import { createLocalError } from '../failure.ts';
+
+export type ListedService = ServiceSummary & { readonly name: string };
+
+const servicesPerPage = 1_000;
+/** Hides the round trips for many services, without loading the node like many clients. */
+const concurrentServicesMax = 8;
+
+/** Returns the API path of a service. Throws if the name would address another route. */
+export function getServicePath(name: string): string {
+  if (!/^\w[\w.-]*$/.test(name))
+    throw createLocalError(`${JSON.stringify(name)} is not the name of a service`, 'lockstep service list shows them.');
+  return `sys/services/${name}`;
+}
+
+/** Lists the services that the token can read, up to the page in which their number reaches `limit`. */
+export async function listServices(api: ApiClient, limit = Infinity): Promise<readonly ListedService[]> {
+  const services: ListedService[] = [];
+  while (services.length < limit) {
+    const after = services.at(-1)?.name ?? '';
+    const response = await listIfAny(api, 'sys/services', { after, limit: servicesPerPage });
+    const { keys = [], key_info: summaries = {} } = response === undefined ? {} : decodeReport<ServiceList>(response);
+    const page = keys.flatMap((name) => (name > after && summaries[name] ? { name, ...summaries[name] } : []));
+    services.push(...page);
+    if (page.length < servicesPerPage) break;
+  }
+  return services;
+}
+
+export async function readService(api: ApiClient, name: string): Promise<Service> {
+  return decodeReport(await api.call('read', getServicePath(name)));
+}
+
+/** @param kinds - The steps to run. By default, all. */
+export async function checkService(
+  api: ApiClient,
+  name: string,
+  kinds?: readonly ServiceCheckStep['kind'][],
+): Promise<ServiceCheck> {
+  return decodeReport(await api.call('read', `${getServicePath(name)}/check`, { kinds: kinds?.join(',') }));
+}
+
+/** Runs `request` for several services at a time, and returns the results in order. */
+export async function mapServices<T, R>(services: readonly T[], request: (service: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  for (let at = 0; at < services.length; at += concurrentServicesMax)
+    results.push(...(await Promise.all(services.slice(at, at + concurrentServicesMax).map(request))));
+  return results;
+}

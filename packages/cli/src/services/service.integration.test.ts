@@ -1,0 +1,178 @@
+import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
+import { enrollHost } from '@lockstep/test/integration/services/diagnosis.fixture';
+import {
+  createTeam,
+  job,
+  logInAsJob,
+  manageServices,
+  prepareNamespace,
+  rule,
+} from '@lockstep/test/integration/services/team.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { writeContext } from '../contexts.ts';
+import { createTerminal, runCli } from '../run-cli.fixture.ts';
+import type { Terminal } from '../terminal.ts';
+
+const home = createTemporaryFolder('lockstep-service-').path;
+const policy = manageServices + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
+const tls = { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' };
+const orders = { owner: 'shop', runs_on: job, env: { API: 'secret/shop/orders' }, files: { 'tls.pem': tls } };
+let node: TestNode;
+let root: Session;
+let team: Session;
+
+function lockstep(line: string, { token }: Session = team, others: Partial<Terminal> = {}) {
+  return runCli(line, { ...createTerminal(home, { VAULT_ADDR: node.http, VAULT_TOKEN: token }), ...others });
+}
+
+async function createShop(admin: Session): Promise<Session> {
+  await prepareNamespace(admin);
+  await admin.write('secret/data/shop/orders', { data: { key: 'hunter2', url: 'hunter2' } });
+  const member = await createTeam(admin, 'shop', policy);
+  await member.write('sys/services/shop-orders', orders);
+  return member;
+}
+
+beforeAll(async () => {
+  node = await startTestNode();
+  root = new Session(node, node.rootToken);
+  team = await createShop(root);
+  await root.write('sys/services/other', { owner: 'shop', runs_on: job });
+});
+afterAll(() => node?.close());
+
+test('lists and reads the services that a developer can read', async () => {
+  expect((await lockstep('service list')).out).toMatch(
+    /\n-.*\nshop-orders +shop +github acme\/shop, branch main +1 .*\n$/,
+  );
+  expect(JSON.parse((await lockstep('service list -format=json')).out)).toMatchObject([
+    { name: 'shop-orders', is_own: true },
+  ]);
+  expect((await lockstep('service read shop-orders')).out).toMatch(
+    /API +secret\/shop\/orders.*pki\/roles\/service-shop-orders/s,
+  );
+  expect(JSON.parse((await lockstep('service read -format=json shop-orders')).out)).toMatchObject(orders);
+  expect(await lockstep('service read shop-orders/check')).toMatchObject({ code: 1, out: '' });
+});
+
+test('check names the first missing piece and the next step, and exits with 0 only once it is there', async () => {
+  await team.write('sys/services/shop-mail', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/mail#key' } });
+  const { code, out } = await lockstep('service check shop-mail');
+  expect([code, ...out.trimEnd().split('\n').slice(-2)]).toEqual([
+    2,
+    'shop-mail fails first at secret secret/shop/mail: the secret does not exist',
+    'Next step: lockstep kv put secret/shop/mail key=VALUE',
+  ]);
+  expect((await lockstep('kv put secret/shop/mail key=VALUE', root)).code).toBe(0);
+  const passed = await lockstep('service check -format=json shop-mail');
+  expect([passed.code, JSON.parse(passed.out).ok]).toEqual([0, true]);
+  expect(await lockstep('service check shop-absent')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('does not exist'),
+  });
+});
+
+test('status and access show what a service received, and status what it was denied', async () => {
+  const service = await logInAsJob(root, 'shop-orders');
+  for (const name of ['orders', 'new']) await service.call('GET', `secret/data/shop/${name}`);
+  expect((await lockstep('service status shop-orders')).out).toMatch(
+    /holds 1 token and 0 leases.*job +acme\/shop@main.*received secret\/shop\/orders at.*read secret\/shop\/new +the service's policy/s,
+  );
+  expect((await lockstep('access shop-orders', root)).out).toMatch(
+    /1 live credential.*matched by service name.*secret\/shop\/orders/s,
+  );
+});
+
+test("prints no control character of an agent's report", async () => {
+  await team.write('sys/services/shop-host', { owner: 'shop', runs_on: { hosts: 'web' } });
+  await enrollHost(root, 'web-1', [{ name: 'shop-host', ready: false, error: 'a\u001b[2Jb\nok owner' }]);
+  for (const action of ['check', 'status'])
+    expect((await lockstep(`service ${action} shop-host`)).out).toMatch(/: a.?\[2Jb.ok owner\n/);
+  expect((await lockstep('service status shop-host')).out).not.toContain('\u001b');
+});
+
+test('delete asks on a terminal, also if the token cannot check the impact', async () => {
+  await team.write('sys/services/shop-old', { owner: 'shop', runs_on: job });
+  const answering = (answer: string) => ({ isInteractive: true, prompt: async () => answer });
+  expect(await lockstep('service delete shop-old', team, answering('no'))).toMatchObject({ code: 1 });
+  expect(await team.status('GET', 'sys/services/shop-old')).toBe(200);
+  expect(await lockstep('service delete shop-old', team, answering('yes'))).toMatchObject({ code: 0 });
+  expect(await team.status('GET', 'sys/services/shop-old')).toBe(404);
+});
+
+test('doctor reports an edited object, a lost need and a narrowed PKI role', async () => {
+  const listFindings = async (): Promise<readonly string[]> =>
+    (await lockstep('doctor', root)).out.split('\n').filter((line) => /^\w+ +(the )?service/.test(line));
+  expect(await listFindings()).toEqual([]);
+  await root.write('auth/jwt/role/service-other', { role_type: 'jwt', token_policies: ['shop'] });
+  await root.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/mail', 'deny') });
+  await root.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });
+  expect(await listFindings()).toEqual([
+    expect.stringMatching(/^warning +service other, derived auth.jwt.role.service-other: .*token_policies/),
+    expect.stringMatching(/^warning +service shop-mail, owner shop: .*secret.*shop.mail/),
+    expect.stringMatching(/^warning +service shop-orders, certificate pki.issue.web: .*refuses/),
+  ]);
+});
+
+describe('compare', () => {
+  let pipeline: Session;
+  const listMissing = async (line: string, session = pipeline): Promise<readonly unknown[]> => {
+    const { code, out } = await lockstep(`service compare -format=json ${line}`, session);
+    const { missing, unknown } = JSON.parse(out);
+    return [code, ...[...missing, ...unknown].map(({ service, kind, name }) => `${service} ${kind} ${name}`)];
+  };
+
+  beforeAll(async () => {
+    for (const name of ['staging', 'production']) await createShop(await root.createTenant(name));
+    pipeline = await root.grant('pipeline', rule('+/sys/services/*', 'read') + rule('+/secret/subkeys/*', 'read'));
+  });
+
+  test('finds nothing in equal environments, unless it cannot see the fields', async () => {
+    expect(await lockstep('service compare staging production', pipeline)).toMatchObject({
+      code: 0,
+      out: 'Compared 1 service: production lacks nothing that staging has.\n',
+    });
+    const blind = await root.grant('blind', rule('+/sys/services/*', 'read'));
+    expect(await listMissing('staging production', blind)).toEqual([3, 'shop-orders secret secret/shop/orders']);
+    const oneSided = await root.grant('one-sided', rule('staging/sys/services/*', 'read'));
+    expect(await listMissing('staging production', oneSided)).toEqual([3, 'shop-orders service shop-orders']);
+  });
+
+  test.each(['staging prodution', 'stagin production', '/ production', 'absent: production'])(
+    'fails for %s',
+    async (line) => {
+      expect(await lockstep(`service compare ${line}`, pipeline)).toMatchObject({ code: 1, out: '' });
+    },
+  );
+
+  test('lists the services, variables, files, secrets and fields that are missing, with a token that reads no value', async () => {
+    const [staging, production] = [root.in('staging'), root.in('production')];
+    await staging.write('secret/data/shop/orders', { data: { key: 'hunter2', url: 'hunter2', region: 'hunter2' } });
+    await staging.write('secret/data/shop/mail', { data: { key: 'hunter2' } });
+    const env = { ...orders.env, MAIL: 'secret/shop/mail#key' };
+    await staging.write('sys/services/shop-orders', { ...orders, env: { ...env, URL: 'secret/shop/orders#url' } });
+    await staging.write('sys/services/shop-web', { owner: 'shop', runs_on: job });
+    await production.write('sys/services/shop-orders', { ...orders, env, files: {} });
+    const missing = ['variable URL', 'file tls.pem', 'secret secret/shop/mail', 'field secret/shop/orders#region'].map(
+      (item) => `shop-orders ${item}`,
+    );
+    expect(await listMissing('staging production')).toEqual([2, ...missing, 'shop-web service shop-web']);
+    expect(await listMissing('-services staging/shop-orders production/shop-orders')).toEqual([2, ...missing]);
+    expect((await lockstep('service compare staging production', root)).out).not.toContain('hunter2');
+    writeContext(home, { name: 'live', address: node.http, namespace: 'production', token: pipeline.token });
+    expect(await listMissing('staging live:')).toEqual(await listMissing('staging production'));
+  });
+
+  test('compares two services of one namespace, by the entries of their definitions', async () => {
+    const staging = root.in('staging');
+    await staging.write('secret/data/shop/test', { data: { key: 'a', url: 'a', debug: 'a' } });
+    await staging.write('sys/services/shop-test', { ...orders, env: { API: 'secret/shop/test' } });
+    expect(await listMissing('-ns=staging -services shop-test shop-orders')).toEqual([
+      2,
+      'shop-orders field secret/shop/orders#debug',
+    ]);
+  });
+});
