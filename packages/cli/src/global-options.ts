@@ -56,7 +56,7 @@ const commandsWithoutContext = matchCommands(
 const commandsByFixedFormat = {
   table: matchCommands(
     'dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin .+',
-    'agent( validate| revoke)?|context (set|use|delete)',
+    'agent( enroll| validate| revoke)?|context (set|use|delete)',
     '(operator raft )?snapshot (backup|test)',
   ),
   json: matchCommands('(config )?schema|audit heads|contain export'),

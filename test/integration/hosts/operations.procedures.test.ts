@@ -1,0 +1,59 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { Client } from '../containment/fleet.fixture.ts';
+import { findHost, HostMachine, invite, prepareForServices } from './enrolled-host.fixture.ts';
+
+async function startPreparedNode(): Promise<Client> {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  await prepareForServices(node);
+  return new Client({ node });
+}
+
+test('an invitation needs a finished upgrade', async () => {
+  const old = await openRestoreTestNode();
+  onTestFinished(old.close);
+  const write = (path: string, data = {}) => old.ask({ operation: 'write', path, data });
+  await expect(write('sys/hosts/groups/web/invite', { name: 'web-1' })).rejects.toThrow('upgrade finish');
+  await write('sys/cluster/upgrade');
+  expect((await write('sys/hosts/groups/web/invite', { name: 'web-1' })).data).toMatchObject({ name: 'web-1' });
+});
+
+test('a restore undoes a removal, keeps a containment, and revives no invitation', async () => {
+  const root = await startPreparedNode();
+  const { node } = root.options;
+  const [removed, stolen] = [await HostMachine.enroll(node, 'removed'), await HostMachine.enroll(node, 'stolen')];
+  const token = await invite(node, 'web', 'pending');
+  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  expect((await node.call('POST', 'sys/wrapping/unwrap', { token })).status).toBe(200);
+  await root.ask('sys/hosts/groups/web/remove', { name: 'removed' });
+  await root.contain('stolen');
+  await root.ask('sys/storage/raft/snapshot', bytes);
+  expect((await removed.tryLogIn()).status).toBe(200);
+  expect((await stolen.tryLogIn()).status).not.toBe(200);
+  expect(await findHost(node, 'stolen')).toMatchObject({ state: 'contained' });
+  expect((await node.call('POST', 'sys/wrapping/unwrap', { token })).status).not.toBe(200);
+  node.advance(17 * 60_000);
+  await expect.poll(() => findHost(node, 'pending')).toBeUndefined();
+});
+
+test('a host whose auth method was disabled is listed as revoked, and can enroll again', async () => {
+  const { node } = (await startPreparedNode()).options;
+  await HostMachine.enroll(node, 'web-1');
+  await node.data('DELETE', 'sys/auth/approle');
+  await node.data('POST', 'sys/auth/approle', { type: 'approle' });
+  expect(await findHost(node, 'web-1')).toMatchObject({ state: 'revoked' });
+  await node.data('POST', 'sys/hosts/groups/web/remove', { name: 'web-1' });
+  expect((await (await HostMachine.enroll(node, 'web-1')).tryLogIn()).status).toBe(200);
+});
+
+test('a namespace with hosts and invitations can be deleted', async () => {
+  const { node } = (await startPreparedNode()).options;
+  await node.data('POST', 'sys/namespaces/team', {});
+  await prepareForServices(node, 'team/');
+  for (const name of ['kept', 'removed']) await node.data('POST', 'team/sys/hosts/groups/web/invite', { name });
+  await node.data('POST', 'team/sys/hosts/groups/web/remove', { name: 'removed' });
+  await node.data('DELETE', 'sys/namespaces/team');
+  await expect.poll(async () => (await node.call('GET', 'sys/namespaces/team')).status).toBe(404);
+});
