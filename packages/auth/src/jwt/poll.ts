@@ -1,5 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { createLink } from '@lockstep/contract/provenance';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
+import { deriveLoginPrincipal } from '../token/links.ts';
 import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
 import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
@@ -23,10 +25,13 @@ export async function pollOidcLogin(
   if (wasWrittenBeforeRollback(call, confirmedOidcLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
+  const login = jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login);
+  // The provider has answered before this request. The earlier time keeps a containment in force that was released since.
+  const provenance = [createLink(deriveLoginPrincipal(call.mount, login.user), flow.startedMs)];
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
     reply: {},
-    login: buildLoginGrant(found, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
+    login: { ...buildLoginGrant(found, login), provenance },
   };
 }
 

@@ -30,6 +30,7 @@ import type { CredentialTally } from './credential-tally.ts';
 import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../../request/uses/exposures.ts';
 import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
+import { explainOtherAliases } from './other-aliases.ts';
 
 export interface ItemSearch {
   readonly host: EngineRunner & TokenVerifier;
@@ -124,7 +125,19 @@ class ItemFinder {
       );
     const items = [...this.#items.values()];
     await this.#checkCertificateLogins(items.some(({ kind }) => kind === 'certificate'));
+    await this.#checkOtherAliases();
     return { items, problems: [...this.#problems] };
+  }
+
+  async #checkOtherAliases(): Promise<void> {
+    const { host, tally } = this.#search;
+    for (const { mount, name } of listLogins(host, tally.scope, tally.containment)) {
+      const reason = await explainOtherAliases(mount.engine, getScanState(host, mount.id), name);
+      if (reason !== undefined)
+        this.#problems.add(
+          `Its credential may also log in to ${mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`,
+        );
+    }
   }
 
   /** A login finds a certificate's links only if it is stored in the login's namespace or in an ancestor. */
