@@ -1,21 +1,33 @@
-// The cluster that thief.procedures.test.ts attacks: every secrets engine, and login methods that trust what they issue.
+// The cluster that the thief attacks: every secrets engine and auth method, and the systems that verify their credentials.
 import assert from 'node:assert/strict';
 import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import type { IncomingHttpHeaders } from 'node:http';
 import { request } from 'node:https';
-import { text } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
+import { startProvider, testClient, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { startLdapServer, type TestLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { acmeMountUrl, TestDnsServer } from '@lockstep/engine-pki/acme/acme-client.fixture';
+import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
+import { type AwsAccounts, homeAccount, startAwsAccounts } from '../../support/aws-accounts.fixture.ts';
+import { TestCluster, type TestClusterOptions } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 
-export interface Site extends AsyncDisposable {
-  readonly node: TestNode;
+export interface Site {
+  readonly cluster: TestCluster;
+  /** The node that receives all requests. */
+  node: TestNode;
   readonly database: PostgresqlTestServer;
   readonly kubernetes: FakeApiServer;
+  readonly ldap: TestLdapServer;
+  readonly aws: AwsAccounts;
+  readonly provider: TestProvider;
+  readonly dns: TestDnsServer;
 }
 
 /** A request without `body` is a read. `cert` and `key` are a TLS client's, in PEM. */
@@ -33,10 +45,25 @@ export class RefusedError extends Error {}
 
 export const hostPolicy =
   'path "*" { capabilities = ["create", "read", "update", "list", "subscribe", "sudo"] subscribe_event_types = ["*"] }';
-const grant = { token_policies: 'hosts' };
+export const grant: JsonFields = { token_policies: 'hosts' };
+export const people = 'ou=people,dc=example,dc=com';
+/** The provider has only one user, so each host's OIDC roles take the user's name from another claim. */
+const claims = { 'web-1': 'web-1', 'web-2': 'web-2', email: 'ann@example.com' };
 
 /** Returns the response's `wrap_info`, `auth` or `data`. */
-export async function send(node: TestNode, { path, body, token, headers, ...tls }: SiteRequest): Promise<JsonFields> {
+export async function send(node: TestNode, sent: SiteRequest): Promise<JsonFields> {
+  const { status, text } = await exchange(node, sent);
+  if ([400, 403].includes(status)) throw new RefusedError(`${sent.path}: ${text}`);
+  assert(status < 300, `${sent.path}: ${status} ${text}`);
+  const { wrap_info, auth, data } = JSON.parse(text || '{}');
+  return wrap_info ?? auth ?? data ?? {};
+}
+
+/** Returns the response, whatever its status. */
+export async function exchange(
+  node: TestNode,
+  { path, body, token, headers, ...tls }: SiteRequest,
+): Promise<{ readonly status: number; readonly headers: IncomingHttpHeaders; readonly text: string }> {
   const options = {
     ...tls,
     ca: readFileSync(node.caFile),
@@ -44,25 +71,31 @@ export async function send(node: TestNode, { path, body, token, headers, ...tls 
     headers: { ...headers, ...(token !== undefined && { 'X-Vault-Token': token }) },
   };
   const [response] = await once(request(`${node.http}/v1/${path}`, options).end(JSON.stringify(body)), 'response');
-  const received = await text(response);
-  if ([400, 403].includes(response.statusCode)) throw new RefusedError(`${path}: ${received}`);
-  assert(response.statusCode < 300, `${path}: ${response.statusCode} ${received}`);
-  const { wrap_info, auth, data } = JSON.parse(received || '{}');
-  return wrap_info ?? auth ?? data ?? {};
+  return { status: response.statusCode, headers: response.headers, text: await readText(response) };
 }
 
-export async function startSite(): Promise<Site> {
-  const [node, database, kubernetes] = await Promise.all([
-    startTestNode({ hasTls: true }),
-    startPostgresql(),
-    startApiServer(Date.now),
-  ]);
-  const close = async (): Promise<void> =>
-    void (await Promise.all([node.close(), database.stop(), kubernetes.close()]));
-  return { node, database, kubernetes, [Symbol.asyncDispose]: close };
+/** Starts and configures a site, which `resources` stops. Needs slapd and moto. */
+export async function startSite(resources: AsyncDisposableStack, options: TestClusterOptions): Promise<Site> {
+  const moto = findMotoServerCommand() ?? assert.fail('moto is not installed (pip install moto[server])');
+  const ldap = resources.adopt((await startLdapServer()) ?? assert.fail('slapd is not installed'), (one) => one.stop());
+  const closeLater = <T extends { close: () => unknown }>(one: T): T =>
+    resources.adopt(one, async () => void (await one.close()));
+  const cluster = resources.use(await TestCluster.start({ hasTls: true, ...options }));
+  const site = {
+    cluster,
+    node: cluster.first,
+    database: resources.adopt(await startPostgresql(), (one) => one.stop()),
+    kubernetes: closeLater(await startApiServer(Date.now)),
+    ldap,
+    aws: closeLater(await startAwsAccounts(moto)),
+    provider: closeLater(await startProvider(claims)),
+    dns: closeLater(new TestDnsServer()),
+  };
+  await configureSite(site);
+  return site;
 }
 
-export async function configureSite(site: Site): Promise<void> {
+async function configureSite(site: Site): Promise<void> {
   const { node, database } = site;
   await mountEveryEngine(node);
   await database.query(`CREATE ROLE app LOGIN ADMIN "${database.admin.username}"`);
@@ -73,9 +106,10 @@ export async function configureSite(site: Site): Promise<void> {
   for (const prefix of ['', 'team/']) await configureNamespace(site, prefix);
   await writeAll(node, '', listRootObjects());
   await configureLogins(site);
+  await configureProviders(site);
 }
 
-async function writeAll(
+export async function writeAll(
   node: TestNode,
   prefix: string,
   objects: { readonly [path: string]: JsonFields },
@@ -116,6 +150,7 @@ async function configureNamespace({ node, database }: Site, prefix: string): Pro
 
 function listRootObjects(): { readonly [path: string]: JsonFields } {
   const key = { exportable: true, allow_plaintext_backup: true };
+  const celTemplate = "CertTemplate{Subject: PKIX.Name{CommonName: 'orders'}, NotAfter: now + duration('2h')}";
   return {
     ...Object.fromEntries(
       ['host', 'wrapped', 'chain', 'batch'].map((name) => [`secret/data/${name}`, { data: { a: 'b' } }]),
@@ -123,6 +158,7 @@ function listRootObjects(): { readonly [path: string]: JsonFields } {
     ...Object.fromEntries(['export', 'backup', 'byok'].map((name) => [`transit/keys/${name}`, key])),
     'transit/keys/wrapper': { type: 'rsa-2048' },
     'kv-v1/host': { a: 'b' },
+    'pki/cel/roles/web': { cel_program: { expression: `ValidationOutput{template: ${celTemplate}}` } },
     'database/static-roles/fixed': { db_name: 'app', username: 'app', rotation_period: '24h' },
     'ssh/config/ca': { key_type: 'ed25519' },
     'ssh/roles/ca': { key_type: 'ca', allow_user_certificates: true, allowed_users: '*', default_user: 'a' },
@@ -149,8 +185,6 @@ async function configureLogins({ node, kubernetes }: Site): Promise<void> {
     'team/sys/auth/parent': { type: 'spiffe' },
     'team/auth/parent/config': { trust_domain: 'example.org', profile: 'static', bundle, audience: 'lockstep' },
     'team/auth/parent/role/orders': { workload_id_patterns: 'orders', ...grant },
-    // A lockout would hide a password that is still valid.
-    'sys/auth/userpass/tune': { user_lockout_config: { lockout_disable: true } },
     'auth/kubernetes/config': {
       kubernetes_host: kubernetes.url,
       kubernetes_ca_cert: certificate,
@@ -166,38 +200,32 @@ async function configureLogins({ node, kubernetes }: Site): Promise<void> {
   });
 }
 
-/** The logins whose credentials are in a host's files. */
-export type HostLogins = { readonly [Method in 'approle' | 'userpass' | 'kubernetes' | 'cert']: SiteRequest };
-
-/** Creates an entity with an alias for each login. */
-export async function enrollHost({ node, kubernetes }: Site, name: string): Promise<HostLogins> {
-  const { id } = await node.data('POST', 'identity/entity', { name });
-  for (const [method, alias] of Object.entries({
-    approle: name,
-    userpass: name,
-    cert: name,
-    kubernetes: `shop/${name}`,
-  })) {
-    const { accessor } = await node.data('GET', `sys/auth/${method}`);
-    await node.data('POST', 'identity/entity-alias', { name: alias, canonical_id: id, mount_accessor: accessor });
-  }
-  await node.data('POST', `auth/approle/role/${name}`, { role_id: name, ...grant });
-  await node.data('POST', `auth/userpass/users/${name}`, { password: 'password', ...grant });
-  const { secret_id } = await node.data('POST', `auth/approle/role/${name}/secret-id`, {});
-  const issued = await node.data('POST', 'pki/issue/web', { common_name: name });
-  kubernetes.accounts.create(`shop/${name}`);
-  return {
-    approle: { path: 'auth/approle/login', body: { role_id: name, secret_id } },
-    userpass: { path: `auth/userpass/login/${name}`, body: { password: 'password' } },
-    kubernetes: {
-      path: 'auth/kubernetes/login',
-      body: { role: 'hosts', jwt: await kubernetes.accounts.token(`shop/${name}`) },
+/** Configures LDAP, AWS and OIDC logins, ACME, and a userpass mount for logins with MFA. */
+async function configureProviders({ node, ldap, aws, provider, dns }: Site): Promise<void> {
+  // A lockout would hide a password that is still valid.
+  const tuning = { user_lockout_config: { lockout_disable: true } };
+  await writeAll(node, '', {
+    'sys/auth/userpass/tune': tuning,
+    'sys/auth/ldap/tune': tuning,
+    'auth/ldap/config': { url: ldap.url, ...ldap.admin, userdn: people, userattr: 'uid', ...grant },
+    'auth/aws/config/client': aws.clientConfig,
+    'auth/aws/config/identity': { iam_alias: 'canonical_arn' },
+    'auth/aws/role/hosts': { bound_iam_principal_arn: `${homeAccount}:*`, ...grant },
+    'auth/oidc/config': {
+      oidc_discovery_url: provider.url,
+      oidc_discovery_ca_pem: certificate,
+      oidc_client_id: testClient.id,
+      oidc_client_secret: testClient.secret,
     },
-    cert: {
-      path: 'auth/cert/login',
-      body: {},
-      cert: String(issued['certificate']),
-      key: String(issued['private_key']),
+    'pki/config/cluster': { path: acmeMountUrl },
+    'pki/config/acme': {
+      enabled: true,
+      eab_policy: 'new-account-required',
+      allow_role_ext_key_usage: true,
+      dns_resolver: await dns.open(),
     },
-  };
+    'sys/auth/mfa': { type: 'userpass' },
+    'sys/auth/mfa/tune': tuning,
+    'identity/mfa/method/totp': { method_name: 'app', issuer: 'Acme' },
+  });
 }

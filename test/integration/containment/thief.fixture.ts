@@ -5,7 +5,10 @@ import { generateKeyPairSync, randomUUID, X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { type HostLogins, RefusedError, send, type Site, type SiteRequest } from './thief-site.fixture.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
+import { AcmeAccount, beginMfaLogin, beginOidcLogin, type PendingLogin } from './thief-flows.fixture.ts';
+import { type EnrolledHost, password } from './thief-host.fixture.ts';
+import { RefusedError, send, type Site, type SiteRequest } from './thief-site.fixture.ts';
 
 export interface Credential {
   readonly name: string;
@@ -15,7 +18,7 @@ export interface Credential {
   readonly listedAs?: string | RegExp | undefined;
   /** The listing must last until this time. */
   readonly expiresMs?: number;
-  /** A check spends a use, and a restore revokes the credential. */
+  /** A check spends a use or the credential expires soon, and a restore or promotion may revoke it. */
   readonly hasUseLimit?: boolean;
 }
 
@@ -35,19 +38,21 @@ export class Thief {
   readonly #site: Site;
   readonly #host: string;
   readonly #csr: string;
+  readonly #acme: AcmeAccount;
   #token = '';
 
   constructor(site: Site, host: string) {
     this.#site = site;
     this.#host = host;
+    this.#acme = new AcmeAccount(site);
     const file = join(site.node.folder, 'thief.key');
     writeFileSync(file, privateKey);
     this.#csr = execFileSync('openssl', ['req', '-new', '-key', file, '-subj', '/CN=orders'], { encoding: 'utf8' });
   }
 
-  async takeEverything({ approle, ...logins }: HostLogins): Promise<void> {
-    this.#token = await this.#logIn('own secret ID', approle);
-    for (const [method, login] of Object.entries(logins)) await this.#logIn(`own ${method} login`, login);
+  async takeEverything(host: EnrolledHost): Promise<void> {
+    this.#token = await this.#logIn('own secret ID', host.logins.approle);
+    for (const [method, login] of Object.entries(host.logins)) await this.#takeLogin(`own ${method} login`, login);
     for (const prefix of ['', 'team/']) {
       await this.#takeTokens(prefix);
       await this.#takeCertificates(prefix);
@@ -57,6 +62,17 @@ export class Thief {
     await this.#takeWrappingTokens();
     await this.#logInAcrossMethods();
     await this.#createLogins();
+    await this.#inviteHosts();
+    await this.#takeAcmeAccount();
+    await this.#takeOidcLogins();
+    await this.#takeMfaLogins(host);
+  }
+
+  /** Obtains a certificate with ACME, and logs in with it. Rejects at the first refusal. */
+  async orderCertificate(): Promise<void> {
+    const issued = await (await this.#acme.order())();
+    this.#keepCertificate('ACME certificate', issued.cert);
+    await this.#logIn('ACME login', { path: 'auth/cert/login', body: {}, ...issued });
   }
 
   /** Derives each credential from the previous one. Rejects at the first refusal. */
@@ -76,6 +92,71 @@ export class Thief {
     await this.#send(`${prefix}auth/token/revoke-orphan`, { token: middle }, orphan);
     await this.#takeDatabaseUser(name, `${prefix}database/creds/app`, token);
     if (prefix === '') await this.#readSecret('secret/data/chain', token);
+  }
+
+  async #takeLogin(name: string, login: SiteRequest): Promise<void> {
+    const token = await this.#logIn(name, login);
+    this.#keep({ name: `renewal: ${name}` }, { ...login, path: 'auth/token/renew-self', body: {}, token });
+    const wrapped = await send(this.#site.node, { ...login, headers: { 'X-Vault-Wrap-TTL': '24h' } });
+    const unwrap = { path: 'sys/wrapping/unwrap', body: {}, token: String(wrapped['token']) };
+    this.#keep({ name: `wrapped ${name}`, hasUseLimit: true }, unwrap);
+  }
+
+  async #takeOidcLogins(): Promise<void> {
+    for (const mode of ['client', 'direct', 'device']) {
+      const begin = (): Promise<PendingLogin> => beginOidcLogin(this.#site, `${this.#host}-${mode}`);
+      const token = String((await (await begin())())['client_token']);
+      this.#keep({ name: `token: OIDC ${mode}` }, { path: 'auth/token/lookup-self', token });
+      this.#keep({ name: `pending OIDC ${mode} login`, hasUseLimit: true }, await begin());
+    }
+  }
+
+  /** Generates a TOTP secret for the host's entity, and one for an entity whose secret ID the host issues. */
+  async #takeMfaLogins({ methodId, jobEntityId }: EnrolledHost): Promise<void> {
+    const role_id = `${this.#host}-job`;
+    const { secret_id } = await this.#send(`auth/approle/role/${role_id}/secret-id`, {});
+    const logins = [
+      ['generate', {}, { path: `auth/mfa/login/${this.#host}`, body: { password } }],
+      ['admin-generate', { entity_id: jobEntityId }, { path: 'auth/approle/login', body: { role_id, secret_id } }],
+    ] as const;
+    for (const [route, fields, login] of logins) {
+      const path = `identity/mfa/method/totp/${route}`;
+      const url = String((await this.#send(path, { method_id: methodId, ...fields }))['url']);
+      this.credentials.push({ name: path, listedAs: path });
+      const pending = await beginMfaLogin(this.#site, login, url);
+      this.#keep({ name: `pending MFA at ${login.path}`, hasUseLimit: true }, pending);
+      // The pending login spends the current code.
+      const createHeaders = (): { [name: string]: string } => ({
+        'X-Vault-MFA': `app:${computePasscode(url, Date.now() + 30_000)}`,
+      });
+      this.#keep({ name: `MFA at ${login.path}`, hasUseLimit: true }, () =>
+        send(this.#site.node, { ...login, headers: createHeaders() }),
+      );
+    }
+  }
+
+  async #inviteHosts(): Promise<void> {
+    const invite = async (kind: string): Promise<SiteRequest> => {
+      const { wrapping_token } = await this.#send('sys/hosts/groups/web/invite', { name: `${kind}-by-${this.#host}` });
+      return { path: 'sys/wrapping/unwrap', body: {}, token: String(wrapping_token) };
+    };
+    this.#keep({ name: 'host invitation', hasUseLimit: true }, await invite('invited'));
+    const { role_id, secret_id } = await send(this.#site.node, await invite('enrolled'));
+    // The secret ID expires with the invitation, because the host sends no report.
+    this.#keep(
+      { name: 'invited host', hasUseLimit: true },
+      { path: 'auth/approle/login', body: { role_id, secret_id } },
+    );
+  }
+
+  async #takeAcmeAccount(): Promise<void> {
+    const path = `pki/${AcmeAccount.directory}/new-eab`;
+    const [binding, unused] = [await this.#send(path, {}), await this.#send(path, {})];
+    await this.#acme.register(binding);
+    await this.orderCertificate();
+    this.#keep({ name: 'ACME account' }, () => this.#acme.order());
+    this.#keep({ name: 'ready ACME order', hasUseLimit: true }, await this.#acme.order());
+    this.#keep({ name: 'unused ACME binding', hasUseLimit: true }, () => new AcmeAccount(this.#site).register(unused));
   }
 
   async #takeTokens(prefix: string): Promise<void> {
@@ -106,11 +187,13 @@ export class Thief {
       'issuer/default/sign/web',
       'sign-verbatim',
       'root/sign-intermediate',
+      'issue-many/web',
       'sign-many/web',
       'sign/unstored',
       'sign-verbatim/unstored',
     ])
       await this.#sign(prefix, route);
+    if (prefix === '') for (const route of ['cel/issue/web', 'cel/sign/web']) await this.#sign(prefix, route);
   }
 
   async #takeSecrets(): Promise<void> {
@@ -126,6 +209,8 @@ export class Thief {
       'ssh/issue/ca': { key_type: 'ec' },
       [`totp/keys/${this.#host}`]: { generate: true, issuer: 'a', account_name: 'a', qr_size: 0 },
       'pki/intermediate/generate/exported': { common_name: 'a', key_type: 'ec' },
+      'transit/datakey/plaintext/export': {},
+      'transit/hmac/export': { input: 'YQ==' },
       'sys/cluster/invite': {},
     };
     for (const [path, body] of Object.entries(writes)) {
@@ -213,6 +298,12 @@ export class Thief {
     const body = { common_name: 'orders', ttl: '2h', ...(route.includes('sign') && { csr: this.#csr }) };
     const data = await this.#send(path, route.includes('many') ? { requests: [body] } : body, token);
     const cert: string = JSON.parse(/"certificate":("[^"]+")/.exec(JSON.stringify(data))?.[1] ?? '');
+    this.#keepCertificate(path, cert, /unstored|intermediate/.test(route) ? path : undefined);
+    return { cert, key: privateKey };
+  }
+
+  #keepCertificate(name: string, cert: string, listedAs?: string): void {
+    const prefix = name.startsWith('team/') ? 'team/' : '';
     const isValid = async (): Promise<boolean> => {
       const { node } = this.#site;
       const file = join(node.folder, 'trusted.pem');
@@ -222,9 +313,7 @@ export class Thief {
       assert(status === 0 || stderr.includes('certificate revoked'), String(stderr));
       return status === 0;
     };
-    const listedAs = /unstored|intermediate/.test(route) ? path : undefined;
-    this.credentials.push({ name: path, isValid, listedAs, expiresMs: readExpiryMs(cert) });
-    return { cert, key: privateKey };
+    this.credentials.push({ name, isValid, listedAs, expiresMs: readExpiryMs(cert) });
   }
 
   async #readSecret(path: string, token?: string): Promise<void> {
@@ -255,8 +344,9 @@ export class Thief {
   }
 
   /** Keeps a credential that is valid as long as `request` succeeds. */
-  #keep(credential: Credential, request: SiteRequest): void {
-    this.credentials.push({ ...credential, isValid: () => isAccepted(send(this.#site.node, request)) });
+  #keep(credential: Credential, request: SiteRequest | (() => Promise<unknown>)): void {
+    const use = typeof request === 'function' ? request : () => send(this.#site.node, request);
+    this.credentials.push({ ...credential, isValid: () => isAccepted(use()) });
   }
 
   #send(path: string, body?: JsonFields, token: string = this.#token): Promise<JsonFields> {

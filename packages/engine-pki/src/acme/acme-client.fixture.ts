@@ -36,12 +36,12 @@ const encodeJwsPart = (value: object | string): string =>
   value === '' ? '' : Buffer.from(JSON.stringify(value)).toString('base64url');
 
 export class AcmeClient {
-  readonly #mount: EngineHarness;
+  readonly #mount: Pick<EngineHarness, 'request'>;
   readonly #directory: string;
   key: KeyObject;
   kid: string | undefined;
 
-  constructor(mount: EngineHarness, directory = 'acme') {
+  constructor(mount: Pick<EngineHarness, 'request'>, directory = 'acme') {
     this.#mount = mount;
     this.#directory = directory;
     this.key = generateAccountKey();

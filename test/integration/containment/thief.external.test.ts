@@ -1,5 +1,5 @@
 // Two hosts of one service obtain the same kinds of credentials, and one host is contained. The other host shows that
-// each check can succeed. Each test continues from the previous one. LDAP, AWS and browser logins are not tried.
+// each check can succeed. Each test continues from the previous one.
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,9 +11,10 @@ import { getAt } from '../../support/login-mfa.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { startWebhookReceiver, type WebhookReceiver } from '../events/receiver.fixture.ts';
 import { type Credential, isAccepted, Thief } from './thief.fixture.ts';
-import { configureSite, enrollHost, type HostLogins, hostPolicy, type Site, startSite } from './thief-site.fixture.ts';
+import { enrollHost, type EnrolledHost, replaceLogins } from './thief-host.fixture.ts';
+import { hostPolicy, type Site, startSite } from './thief-site.fixture.ts';
 
-type Host = { readonly thief: Thief; readonly logins: HostLogins; readonly receiver: WebhookReceiver };
+type Host = EnrolledHost & { readonly thief: Thief; readonly receiver: WebhookReceiver };
 type Item = { readonly namespace: string; readonly path: string; readonly valid_until: string | null };
 
 const resources = new AsyncDisposableStack();
@@ -24,20 +25,19 @@ let countAtSnapshot: number;
 let principal = 'web-1';
 
 beforeAll(async () => {
-  site = resources.use(await startSite());
-  await configureSite(site);
+  site = await startSite(resources, { regions: ['east', 'west'] });
   [stolen, other] = [await setUpHost('web-1'), await setUpHost('web-2')];
-  await lockstep(`snapshot save ${site.node.folder}/before.snapshot`);
+  await lockstep(`snapshot save ${site.cluster.directory}/before.snapshot`);
   countAtSnapshot = stolen.thief.credentials.length;
 });
 afterAll(() => resources.disposeAsync());
 
 async function setUpHost(name: string): Promise<Host> {
   const [thief, receiver] = [new Thief(site, name), resources.use(await startWebhookReceiver())];
-  const logins = await enrollHost(site, name);
-  await thief.takeEverything(logins);
+  const host = await enrollHost(site, name);
+  await thief.takeEverything(host);
   await thief.createWebhook(receiver.fields);
-  return { thief, logins, receiver };
+  return { ...host, thief, receiver };
 }
 
 async function lockstep(line: string): Promise<void> {
@@ -88,10 +88,10 @@ async function expectContained(): Promise<void> {
 }
 
 test('ends or lists every credential of a thief who keeps deriving', async () => {
-  const deriving = ['', '', 'team/'].map((prefix) =>
-    waitUntil(async () => !(await isAccepted(stolen.thief.deriveChain(prefix)))),
-  );
-  await stolen.thief.deriveChain('');
+  const { thief } = stolen;
+  const steps = [...['', '', 'team/'].map((prefix) => () => thief.deriveChain(prefix)), () => thief.orderCertificate()];
+  const deriving = steps.map((derive) => waitUntil(async () => !(await isAccepted(derive()))));
+  await thief.deriveChain('');
   await Promise.all([lockstep('contain -yes web-1'), ...deriving]);
   principal = String(getAt(await waitForRevocations(), 'containment.id'));
   await expectContained();
@@ -121,13 +121,27 @@ test("holds after an import of the host's role", async () => {
   await expectContained();
 });
 
+test('holds after a promotion of the standby region', async () => {
+  await site.node.process.kill();
+  site.node = site.cluster.getNode(1);
+  await site.node.until('its promotion', async ({ configFile }) => {
+    await lockstep(`region promote --config ${configFile} -yes-primary-is-stopped`);
+    return true;
+  });
+  await site.node.waitUntilServing();
+  await expectContained();
+});
+
 test('holds after the restore of an earlier snapshot', async () => {
   // A restore forgets later certificates and their revocations, so the status can only report them.
   const { credentials } = stolen.thief;
   for (const [at, each] of credentials.entries())
-    if (at >= countAtSnapshot && /^(?:team\/)?(?:pki\/sign\/web|chain cert)$/.test(each.name))
+    if (
+      at >= countAtSnapshot &&
+      /^(?:team\/)?(?:pki\/sign\/web|chain cert|ACME (?:certificate|login))$/.test(each.name)
+    )
       credentials[at] = { ...each, listedAs: /can still log in/ };
-  await lockstep(`snapshot restore ${site.node.folder}/before.snapshot`);
+  await lockstep(`snapshot restore ${site.cluster.directory}/before.snapshot`);
   await site.node.until('leases resume', (node) => node.data('POST', 'sys/leases/resume', {}));
   await expectContained();
 });
@@ -145,15 +159,11 @@ test('holds after the deletion of the entity', async () => {
 });
 
 test('holds after a release', async () => {
-  const { node, kubernetes } = site;
+  const { node } = site;
   await expect(node.data('POST', 'sys/containment/release', { principal })).rejects.toThrow('could log in again');
-  await node.data('POST', 'auth/userpass/users/web-1/password', { password: 'replaced' });
-  kubernetes.accounts.delete('shop/web-1');
-  await node.data('POST', 'pki/revoke', { certificate: stolen.logins.cert.cert });
-  await node.data('POST', 'auth/cert/crls/pki', { crl: (await node.call('GET', 'pki/crl/pem')).text });
-  const items = ['auth/kubernetes/login/shop/web-1', 'auth/cert/login/web-1'];
-  await node.data('POST', 'sys/containment/dismiss', { principal, items });
+  await replaceLogins(site, stolen, principal);
   await node.data('POST', 'sys/containment/release', { principal });
-  await node.data('POST', 'auth/userpass/login/web-1', { password: 'replaced' });
+  for (const mount of ['userpass', 'ldap'])
+    await node.data('POST', `auth/${mount}/login/web-1`, { password: 'replaced' });
   await expectContained();
 });

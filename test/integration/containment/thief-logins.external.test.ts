@@ -1,0 +1,210 @@
+// A thief uses one stolen login under a second name, or finishes a login after the release.
+import { CreateRoleCommand, IAMClient } from '@aws-sdk/client-iam';
+import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
+import { redirectUri } from '@lockstep/auth/jwt/provider.fixture';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { homeAccount } from '../../support/aws-accounts.fixture.ts';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
+import { Client } from './fleet.fixture.ts';
+import { isAccepted } from './thief.fixture.ts';
+import { beginMfaLogin, beginOidcLogin, type PendingLogin } from './thief-flows.fixture.ts';
+import {
+  buildAwsSettings,
+  createLdapUser,
+  enrollHost,
+  password,
+  replaceLogins,
+  signAws,
+} from './thief-host.fixture.ts';
+import { people, send, type Site, startSite, writeAll } from './thief-site.fixture.ts';
+
+const resources = new AsyncDisposableStack();
+let site: Site;
+let root: Client;
+let mountCount = 0;
+
+beforeAll(async () => {
+  site = await startSite(resources, { isInProcess: true });
+  root = new Client({ node: site.node });
+  createLdapUser(site, 'kim ross', 'uid: kross', 'mail: kim@example.com');
+  const Statement = [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: `${homeAccount}:user/lockstep` } }];
+  const role = { RoleName: 'build', AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }) };
+  await new IAMClient(buildAwsSettings(site)).send(new CreateRoleCommand(role));
+});
+afterAll(() => resources.disposeAsync());
+
+/** Returns the path of a new auth mount. */
+async function mount(type: string, objects: { readonly [path: string]: JsonFields }): Promise<string> {
+  const path = `auth/${type}-${++mountCount}/`;
+  await root.ask(`sys/${path.slice(0, -1)}`, { type });
+  await writeAll(site.node, path, objects);
+  return path;
+}
+
+interface Theft {
+  /** The login whose entity the operator contains. */
+  readonly known: PendingLogin;
+  /** The other uses of the same credential, by name. */
+  readonly others: { readonly [name: string]: PendingLogin };
+  /** The names whose tokens work after the containment. */
+  readonly survivors: readonly string[];
+  /** Whether the mount's settings allow a second entity, which the status must report. */
+  readonly isReported: boolean;
+  /** Changes the settings so that they allow none. The existing tokens keep working. */
+  readonly restrict?: () => Promise<unknown>;
+}
+
+/** Contains the known login and dismisses it, as an operator does who has disabled it at its provider. */
+async function expectContained({ known, others, survivors, isReported, restrict }: Theft): Promise<void> {
+  const tokens: (readonly [name: string, token: string])[] = [];
+  const logIn = async (): Promise<void> => {
+    for (const [name, login] of Object.entries(others))
+      await isAccepted(login().then(({ client_token }) => tokens.push([name, String(client_token)])));
+  };
+  const entityId = String((await known())['entity_id']);
+  await logIn();
+  expect(tokens.length).toBeGreaterThan(0);
+  const { containment, replace } = await root.contain(entityId);
+  expect(await isAccepted(known())).toBe(false);
+  await logIn();
+  await root.ask(`identity/entity/id/${entityId}`, 'DELETE');
+  await logIn();
+  await root.ask('sys/containment/dismiss', { principal: containment.id, items: [replace.items[0]?.id] });
+  const observe = async (): Promise<object> => {
+    const working = new Set<string>();
+    for (const [name, token] of tokens) if (await root.with({ token }).works()) working.add(name);
+    const { is_resolved, evidence } = await root.readStatus(containment.id);
+    return { survivors: [...working], is_resolved, problems: evidence.problems };
+  };
+  const problems = isReported ? [expect.stringContaining('as another entity')] : [];
+  expect(await observe()).toEqual({ survivors, is_resolved: !isReported, problems });
+  if (survivors.length === 0) return;
+  await restrict?.();
+  expect(await observe(), 'after the mount is restricted').toEqual({ survivors, is_resolved: false, problems });
+}
+
+describe('LDAP', () => {
+  const spellings = [
+    'Kim Ross',
+    'kim  ross',
+    'kim ross ',
+    'kim\u00a0ross',
+    '\u212aim ross',
+    '\uff4bim ross',
+    'kim ro\u00df',
+    'kim ro\u017fs',
+    'k\u0130m ross',
+    'ki\u00adm ross',
+    'k\\69m ross',
+    'kim r*',
+  ];
+  const otherNames = ['kross', 'kim@example.com'];
+  const searching = { binddn: 'cn=admin,dc=example,dc=com', bindpass: 'admin-password' };
+  const byMail = { ...searching, userfilter: '(|(uid={{.Username}})(mail={{.Username}}))' };
+  test.for<[string, JsonFields, names: readonly string[], survivors: readonly string[]]>([
+    ['another spelling', searching, spellings, []],
+    ['another spelling, without a search account', {}, spellings, []],
+    ['another spelling, with case_sensitive_names', { case_sensitive_names: true }, spellings, []],
+    ['another spelling, with username_as_alias', { ...searching, username_as_alias: true }, spellings, []],
+    ["the entry's other names", byMail, otherNames, []],
+    ["the entry's other names, with username_as_alias", { ...byMail, username_as_alias: true }, otherNames, otherNames],
+  ])('%s', async ([, config, names, survivors]) => {
+    const path = await mount('ldap', { config: { url: site.ldap.url, userdn: people, userattr: 'uid', ...config } });
+    const logInAs =
+      (name: string): PendingLogin =>
+      () =>
+        send(site.node, { path: `${path}login/${encodeURIComponent(name)}`, body: { password } });
+    await expectContained({
+      known: logInAs('kim ross'),
+      others: Object.fromEntries(names.map((name) => [name, logInAs(name)])),
+      survivors,
+      isReported: 'username_as_alias' in config,
+      restrict: () => root.ask(`${path}config`, { username_as_alias: false }),
+    });
+  });
+});
+
+const awsRole = `${homeAccount}:role/build`;
+test.for<[alias: string, arnOfOtherRole: string, survivors: readonly string[]]>([
+  ['role_id', `${homeAccount}:user/people/ann`, []],
+  ['role_id', awsRole, ['role']],
+  ['role_id', `${homeAccount}:role/b*`, ['role']],
+  ['unique_id', awsRole, []],
+  ['canonical_arn', awsRole, []],
+  ['full_arn', awsRole, ['session']],
+])('another AWS session, with the alias %s and a second role for %s', async ([iam_alias, arn, survivors]) => {
+  const path = await mount('aws', {
+    'config/client': site.aws.clientConfig,
+    'config/identity': { iam_alias },
+    'role/build': { bound_iam_principal_arn: awsRole },
+    'role/other': { bound_iam_principal_arn: arn },
+  });
+  const logInAs =
+    (RoleSessionName: string, role: string): PendingLogin =>
+    async () => {
+      const sts = new STSClient(buildAwsSettings(site));
+      const { Credentials: key } = await sts.send(new AssumeRoleCommand({ RoleArn: awsRole, RoleSessionName }));
+      const credentials = {
+        accessKeyId: String(key?.AccessKeyId),
+        secretAccessKey: String(key?.SecretAccessKey),
+        sessionToken: String(key?.SessionToken),
+      };
+      return await send(site.node, { path: `${path}login`, body: await signAws(credentials, role) });
+    };
+  await expectContained({
+    known: logInAs('i-1', 'build'),
+    others: { session: logInAs('i-2', 'build'), role: logInAs('i-1', 'other') },
+    survivors,
+    isReported: survivors.length > 0,
+    restrict: async () => {
+      await root.ask(`${path}role/other`, 'DELETE');
+      await root.ask(`${path}config/identity`, { iam_alias: 'role_id' });
+    },
+  });
+});
+
+test('an OIDC role of the mount with another user_claim', async () => {
+  const createLogin = async (user_claim: string): Promise<PendingLogin> => {
+    await root.ask(`auth/oidc/role/${user_claim}`, { user_claim, allowed_redirect_uris: redirectUri });
+    return async () => await (await beginOidcLogin(site, user_claim))();
+  };
+  await expectContained({
+    known: await createLogin('sub'),
+    others: { email: await createLogin('email') },
+    survivors: ['email'],
+    isReported: true,
+    restrict: () => root.ask('auth/oidc/role/email', 'DELETE'),
+  });
+});
+
+test('a Kubernetes role of the mount with another alias_name_source', async () => {
+  site.kubernetes.accounts.create('shop/pod');
+  const jwt = await site.kubernetes.accounts.token('shop/pod');
+  const bound = { bound_service_account_names: 'pod', bound_service_account_namespaces: 'shop' };
+  await root.ask('auth/kubernetes/role/uid', bound);
+  const logInAt =
+    (role: string): PendingLogin =>
+    () =>
+      send(site.node, { path: 'auth/kubernetes/login', body: { role, jwt } });
+  await expectContained({
+    known: logInAt('hosts'),
+    others: { uid: logInAt('uid') },
+    survivors: ['uid'],
+    isReported: true,
+    restrict: () => root.ask('auth/kubernetes/role/uid', 'DELETE'),
+  });
+});
+
+test('a login that was authenticated before the containment yields no token after the release', async () => {
+  const host = await enrollHost(site, 'web-1');
+  const entity_id = await root.ask('identity/entity/name/web-1', undefined, 'data.id');
+  const secret = { method_id: host.methodId, entity_id };
+  const url = await root.ask('identity/mfa/method/totp/admin-generate', secret, 'data.url');
+  const mfa = await beginMfaLogin(site, { path: 'auth/mfa/login/web-1', body: { password } }, url);
+  // In the other modes, the last request reaches the provider, which can refuse it.
+  const oidc = await beginOidcLogin(site, 'web-1-direct');
+  const principal = (await root.contain('web-1')).containment.id;
+  await replaceLogins(site, host, principal);
+  await root.ask('sys/containment/release', { principal });
+  expect({ mfa: await isAccepted(mfa()), oidc: await isAccepted(oidc()) }).toEqual({ mfa: false, oidc: false });
+});
