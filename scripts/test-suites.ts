@@ -52,11 +52,13 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.external.test.ts': isRoot ? 0 : 2,
   // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
-  'test/kubelet/csi-driver.test.ts': 18,
+  'test/kubelet/csi-driver.test.ts': 19,
   // Acting as other users requires root.
+  'test/docs/service-guides.test.ts': isRoot ? 0 : 4,
   'test/integration/agent/api-proxy.external.test.ts': isRoot ? 0 : 30,
   // Mounting a file system requires root.
   'test/integration/agent/pod-volume.external.test.ts': isRoot ? 0 : 6,
+  'test/integration/agent/run-service.external.test.ts': isRoot ? 0 : 2,
   'test/integration/audit/trail-under-load.external.test.ts': isRoot ? 0 : 1,
 };
 

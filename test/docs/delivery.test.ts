@@ -45,12 +45,6 @@ async function execute(program: string, args: readonly string[], cwd = folder): 
 const runPage = (page: string, cwd?: string): Promise<string> =>
   execute('bash', ['-c', `trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n${extractShellScript(page)}`], cwd);
 
-test("the README's first screen has a working example of lockstep run", async () => {
-  const script = extractShellScript(readPage('README.md').split('\n').slice(0, 20).join('\n'));
-  expect(script).toMatch(/printed=.*lockstep run/);
-  await execute('bash', ['-c', script]);
-});
-
 test('scripts/lockstep run adds nothing to the environment', async () => {
   await cluster.write('secret/data/checkout', { data: { KEY: 'value' } });
   const print = ['sh', '-c', 'echo "$PATH $UV_THREADPOOL_SIZE"'];

@@ -25,3 +25,24 @@ function addOutputAssertions(block: string): string {
     return `printed="$(${command})"; [ "$printed" = ${expected} ] || { echo "printed: $printed, not: "${expected} >&2; exit 1; }`;
   });
 }
+
+/** A fenced block of a page. A first line such as `# orders.yaml` names the file that the block shows. */
+export interface PageBlock {
+  readonly language: string;
+  readonly text: string;
+  readonly file: string | undefined;
+}
+
+export function listBlocks(page: string): readonly PageBlock[] {
+  return [...page.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(([, language = '', text = '']) => ({
+    language,
+    text,
+    file: /^# (\S*\.\S+)\n/.exec(text)?.[1],
+  }));
+}
+
+/** Returns the script of an `sh` block, or one that writes the file that the block shows. */
+export function getBlockScript({ language, text, file }: PageBlock): string {
+  if (language === 'sh') return `set -euo pipefail\n${addOutputAssertions(text)}`;
+  return file === undefined ? '' : `mkdir -p ${dirname(file)} && cat > ${file} <<'BLOCK'\n${text}BLOCK`;
+}

@@ -14,11 +14,12 @@ import { extractShellScript } from './page-commands.ts';
 export async function runTutorial(installation: string): Promise<void> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-tutorial-'));
   const page = readFileSync(join(installation, 'docs/tutorial.md'), 'utf8');
-  const script = `trap 'kill $(jobs -p) 2> /dev/null; wait' ERR TERM\n${extractShellScript(page)}`;
+  const script = `trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n${extractShellScript(page)}`;
   const env = { PATH: `${installation}/bin:/usr/bin:/bin`, HOME: home.path };
   const options = { cwd: home.path, env, timeout: 170_000 };
   const { stdout, stderr } = await promisify(execFile)('bash', ['--norc', '-c', script], options);
-  expect(stderr.replaceAll(/^lockstep dev: (starting|node-\d is the leader|all nodes|stopping).*\n/gm, '')).toBe('');
+  const progress = /^(lockstep dev: (starting|node-\d is the leader|all nodes|stopping)|created ).*\n/gm;
+  expect(stderr.replaceAll(progress, '')).toBe('');
   const [, documented = ''] = /^```text\n(.*?)^```$/ms.exec(page) ?? expect.unreachable();
   expect(stdout).toMatch(new RegExp(documented.replace('…', '.+')));
 }

@@ -9,14 +9,14 @@ import { csi, type PublishRequest } from '@lockstep/agent/csi/messages';
 import { workloadApi } from '@lockstep/agent/socket/messages';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { parse as parseYaml } from 'yaml';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { docCommandEnv, extractShellScript } from '../docs/page-commands.ts';
+import { docCommandEnv, extractShellScript, getBlockScript, listBlocks } from '../docs/page-commands.ts';
 import { type ControlPlane, getString, startControlPlane } from '../kubernetes/control-plane.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { DriverProcess } from './driver-process.fixture.ts';
 import { findIsolationGap } from './isolation.fixture.ts';
+import { createOrdersRoles } from './orders-roles.fixture.ts';
 import { nodeName, startKubelet } from './real-kubelet.fixture.ts';
 
 const isolationGap = findIsolationGap();
@@ -70,9 +70,15 @@ beforeAll(async () => {
     expect((await lockstep.call('POST', path, { body })).status, path).toBeLessThan(300);
   mkdirSync('/run/bin');
   symlinkSync(join(repositoryRoot, 'scripts/lockstep'), '/run/bin/lockstep');
-  await bash(extractShellScript(readFileSync(join(repositoryRoot, 'docs/delivery/kubernetes.md'), 'utf8')));
+  await createOrdersRoles(lockstep);
+  const page = readPage('delivery/kubernetes.md').replace('  metricsPort:', '  spiffe: spiffe/role/pods\n$&');
+  await bash(
+    `${extractShellScript(page)}\nkubectl create namespace shop; kubectl -n shop create serviceaccount orders`,
+  );
   await driver.start();
 });
+
+const readPage = (page: string): string => readFileSync(join(repositoryRoot, 'docs', page), 'utf8');
 
 async function bash(script: string): Promise<string> {
   const env = {
@@ -182,8 +188,9 @@ async function createTokens(name: string): Promise<string> {
 
 let orders = '';
 
-test("mounts the guide's volume, with the identity of the pod's service account", async () => {
-  orders = await schedule('orders');
+test("mounts a volume, with the identity of the pod's service account", async () => {
+  const files = `app.json: { from: apps/orders, format: json }\n${attributes.files}`;
+  orders = await createPod('orders', { ...attributes, files });
   const { user, password } = await readAccount(orders);
   await database.logIn(user, password);
   expect(readdirSync(orders).filter((name) => !name.startsWith('..'))).toEqual([
@@ -391,14 +398,51 @@ test("revokes a deleted pod's leases and token, and leaves no mount", async () =
   expect(driver.log).not.toContain(password);
 });
 
-test('mounts the example of docs/delivery/README.md', async () => {
-  const page = readFileSync(join(repositoryRoot, 'docs/delivery/README.md'), 'utf8');
-  const [setup, spec] = [/^```sh\n(.*?)^```$/ms, /^```yaml\n(.*?)^```$/ms].map((block) => block.exec(page)?.[1]);
-  await bash(`lockstep secrets enable -path=secret kv-v2\n${setup}`);
-  await plane.request('POST', pods, { metadata: { name: 'chosen' }, spec: parseYaml(spec ?? '') });
-  const file = join(await schedule('chosen'), 'db.env');
+test('mounts the volume of docs/services/kubernetes.md, for a member of the team', async () => {
+  const files = listBlocks(readPage('services/prepare.md')).filter(({ file }) => file !== undefined);
+  await bash(`cd; ${files.map(getBlockScript).join('\n')}
+    ANN_PASSWORD=example lockstep apply -f mounts.yaml -f team-shop.yaml
+    lockstep write database/roles/shop db_name=shop creation_statements="CREATE ROLE \\"{{name}}\\" LOGIN PASSWORD '{{password}}'"
+    LOCKSTEP_TOKEN=$(lockstep login -token-only -method=userpass username=ann password=example)
+    ${listBlocks(readPage('services/kubernetes.md')).map(getBlockScript).join('\n')}`);
+  const file = join(await schedule('cart'), 'env');
   await plane.waitFor(file, async () => existsSync(file));
-  expect(readFileSync(file, 'utf8')).toBe('PASSWORD=example\n');
+  const printed = await bash(`sh -ac '. ${file} && printenv API_KEY DB_USERNAME DB_PASSWORD'`);
+  const [key, user = '', password = ''] = printed.split('\n');
+  expect(key).toBe('example');
+  await database.logIn(user, password);
+});
+
+test("mounts a service's volume, and follows its definition", async () => {
+  const write = (path: string, body: { readonly [name: string]: unknown }) => lockstep.data('POST', path, body);
+  const policy = ['apps/data/fleet', 'database/creds/orders'].map(
+    (path) => `path "${path}" { capabilities = ["read"] }`,
+  );
+  await write('apps/data/fleet', { data: { key: 'example-key' } });
+  await write('sys/policies/acl/fleet', { policy: policy.join('\n') });
+  await write('identity/group', { name: 'fleet', policies: ['fleet'] });
+  await plane.request('POST', '/api/v1/namespaces/shop/serviceaccounts', { metadata: { name: 'fleet' } });
+  const service = { owner: 'fleet', runs_on: { kubernetes: 'shop/fleet' }, env: { DB: 'database/creds/orders' } };
+  await write('sys/services/fleet', service);
+  const volume = await createPod('fleet', { service: 'fleet' }, { serviceAccountName: 'fleet' });
+  const read = (file: string): string =>
+    existsSync(join(volume, file)) ? readFileSync(join(volume, file), 'utf8') : '';
+  await plane.waitFor(volume, async () => read('env') !== '');
+  const account = read('db.env');
+  const [user = '', password = ''] = (await bash(`. ${volume}/env; echo "$DB_USERNAME $DB_PASSWORD"`))
+    .trim()
+    .split(' ');
+  await database.logIn(user, password);
+  expect(await fetchSvid(volume)).toMatchObject({ spiffeId: 'spiffe://example.org/service/fleet' });
+
+  await write('sys/services/fleet', { ...service, env: { ...service.env, API: 'apps/fleet' } });
+  await plane.waitFor('the new variable', async () => read('env') === `API_KEY=example-key\n${account}`);
+  await plane.request('POST', '/api/v1/namespaces/shop/serviceaccounts', { metadata: { name: 'impostor' } });
+  await createPod('impostor', { service: 'fleet' }, { serviceAccountName: 'impostor' });
+  expect(await waitForMountFailure('impostor')).toMatch(/not authorized.*lockstep service check fleet/);
+  for (const name of ['impostor', 'fleet']) await plane.request('DELETE', `${pods}/${name}`);
+  await waitForDeletion('fleet');
+  await waitForRevocation(user);
 });
 
 test('has logged no token or secret, also not in events', async () => {

@@ -1,6 +1,6 @@
 // The simulated machines share one loopback interface. On node-N, 0.0.0.0 and 127.0.0.1 stand for its address, 127.0.0.1N.
 const { Server, Socket } = require('node:net');
-const own = `127.0.0.1${require('node:os').hostname().at(-1)}`;
+const own = `127.0.0.1${/^node-(\d)$/.exec(require('node:os').hostname())?.[1] ?? ''}`;
 
 function localize(arg) {
   if (Array.isArray(arg)) return Object.assign(arg, arg.map(localize));

@@ -1,0 +1,121 @@
+// Follows the guides in docs/services as Ann, who has only her team's policy. The tests run in order.
+// test/kubelet follows the guide for Kubernetes.
+import { expect, afterAll, beforeAll, describe, test } from 'vitest';
+import { parse as parseYaml } from 'yaml';
+import { listBlocks } from './page-commands.ts';
+import { ServiceSite } from './service-site.fixture.ts';
+
+const isRoot = process.getuid?.() === 0;
+let site: ServiceSite;
+
+const readGuide = (name: string): string => site.readPage(`docs/services/${name}.md`);
+const readSections = (name: string, heading: RegExp): string => site.readSections(`docs/services/${name}.md`, heading);
+
+beforeAll(async () => {
+  site = await ServiceSite.start();
+  await site.prepare();
+});
+afterAll(() => site.close());
+
+test.each(['vm', 'nginx', 'kubernetes', 'ci'])('%s.md has three steps, and no policy or role', (name) => {
+  expect(readGuide(name).match(/^## \d/gm)).toEqual(['## 1', '## 2', '## 3']);
+  expect(listBlocks(readGuide(name)).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
+});
+
+test("the README's first screen runs a service", async () => {
+  const screen = site.readPage('README.md').split('\n').slice(0, 25).join('\n');
+  expect(screen).toMatch(/lockstep run -service .*# prints/);
+  await site.follow(screen);
+  await site.run('lockstep service delete shop-orders');
+});
+
+describe('a CI job', () => {
+  const readJob = (file: string) =>
+    parseYaml(listBlocks(readGuide('ci')).find((block) => block.file === file)?.text ?? '');
+  const runJob = (command: string, variables: NodeJS.ProcessEnv): Promise<string> =>
+    site.run(
+      `cp ${site.node.caFile} lockstep-ca.pem; echo 'echo "$DEPLOY_TOKEN"' > deploy; chmod +x deploy; ${command}`,
+      { ...variables, HOME: '/nonexistent' },
+    );
+
+  test('gets its secret in GitHub Actions, on the declared branch only', async () => {
+    await site.follow(readGuide('ci'));
+    const { permissions, env, steps } = readJob('.github/workflows/deploy.yaml').jobs.deploy;
+    expect(permissions['id-token']).toBe('write');
+    const runOn = (branch: string): Promise<string> =>
+      runJob(steps.at(-1).run, {
+        ...env,
+        ACTIONS_ID_TOKEN_REQUEST_URL: `${site.issuer}/token`,
+        ACTIONS_ID_TOKEN_REQUEST_TOKEN: `repository=acme/shop&ref=refs/heads/${branch}`,
+      });
+    expect(await runOn('main')).toBe('example\n');
+    await expect(runOn('other')).rejects.toThrow('cannot log in');
+    expect(await site.run('lockstep service status shop-deploy')).toMatch(/Recent denials[^]*login/);
+  });
+
+  test('gets its secret in GitLab CI, on the declared branch only', async () => {
+    await site.follow(readGuide('ci').replace('{ github:', '{ gitlab:'));
+    const { id_tokens: tokens, variables, script } = readJob('.gitlab-ci.yml').deploy;
+    const claims = { ...tokens.LOCKSTEP_ID_TOKEN, project_path: 'acme/shop', ref_type: 'branch' };
+    const runOn = (ref: string): Promise<string> =>
+      runJob(script, { ...variables, LOCKSTEP_ID_TOKEN: site.signJwt({ ...claims, ref }) });
+    expect(await runOn('main')).toBe('example\n');
+    await expect(runOn('other')).rejects.toThrow('cannot log in');
+  });
+});
+
+describe.skipIf(!isRoot)('on a host', () => {
+  const listAccounts = async (): Promise<readonly string[]> =>
+    (await site.runOnHost('cat /var/log/journal')).match(/(?<=^connected as ).*/gm) ?? [];
+
+  beforeAll(async () => {
+    await site.installHost();
+    expect(await site.followAsAdministrator(readSections('prepare', /^4\./))).toMatch(/^web-1 +web +enrolled/m);
+  });
+
+  test('Python connects to PostgreSQL as its own Unix user, and restarts with a changed secret', async () => {
+    await site.follow(readGuide('vm'));
+    await expect.poll(listAccounts).toEqual([expect.stringMatching(/^v-.*shop/)]);
+    await site.run('lockstep kv put secret/shop/orders key=second');
+    await expect.poll(listAccounts).toHaveLength(2);
+    const pid = '$(cat /run/shop-orders.service.pid)';
+    expect(await site.runOnHost(`stat -c %U /proc/${pid}; grep -z ^API_KEY /proc/${pid}/environ`)).toBe(
+      'shop-orders\nAPI_KEY=second\0',
+    );
+  });
+
+  test('nginx serves its certificate, and then the one of a changed definition', async () => {
+    // The simulated systemctl does not wait until nginx listens.
+    await site.follow(readGuide('nginx').replace('curl -sS', 'curl -sS --retry 30 --retry-connrefused'));
+    await site.run("sed -i 's/format: pem/&, alt_names: [www.shop.example.com]/' web.yaml; lockstep apply -f web.yaml");
+    const readNames = (): Promise<string> =>
+      site.run("curl -sS --cacert shop-ca.pem -w '%{certs}' https://shop.example.com/");
+    await expect.poll(readNames).toContain('DNS:www.shop.example.com');
+  });
+
+  test('check and status find the service on its host', async () => {
+    const output = await site.follow(readSections('diagnose', /^Check/));
+    expect(output).toContain('shop-orders has all that it needs.');
+    expect(output).toMatch(/web-1 .* ready/);
+  });
+
+  test("removing the host drops its service's account", async () => {
+    const [account] = await listAccounts();
+    await site.followAsAdministrator(readSections('prepare', /^Remove/));
+    await expect.poll(() => site.postgresql.query('SELECT FROM pg_roles WHERE rolname = $1', [account])).toEqual([]);
+  });
+});
+
+test('compare names the secret that production lacks', async () => {
+  const compare = (): Promise<string> => site.followAsAdministrator(readSections('diagnose', /^Compare/));
+  await site.runAsAdministrator(`
+    echo 'services: { shop-a: { owner: shop, runs_on: { hosts: web }, env: { A: secret/shop/a } } }' > a.yaml
+    for name in staging production; do
+      lockstep namespace create $name
+      lockstep apply -namespace=$name -f mounts.yaml -f team-shop.yaml -f a.yaml
+    done
+    lockstep kv put -namespace=staging secret/shop/a key=1`);
+  await expect(compare()).rejects.toMatchObject({ code: 2, stdout: expect.stringContaining('secret/shop/a') });
+  await site.runAsAdministrator('lockstep kv put -namespace=production secret/shop/a key=2');
+  expect(await compare()).toContain('production lacks nothing');
+});
