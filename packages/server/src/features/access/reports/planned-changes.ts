@@ -19,6 +19,7 @@ import { listForwardedPaths, type ReportContext } from './context.ts';
 import { hasAcmeClients, listFolders, listObjectTypes, readSettings } from './engine-objects.ts';
 import type { Loss } from './evaluate-use.ts';
 import { overlayBytesMax } from './limits.ts';
+import { simulateServiceChange } from './services.ts';
 import { type Change, type Simulation, simulateChange, throwUnevaluated } from './simulate-change.ts';
 import { StateOverlay } from './state-overlay.ts';
 import { listRolePolicies } from './subjects.ts';
@@ -124,6 +125,10 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   if (/^(?:sys\/(?:policy|policies\/acl)|identity\/(?:entity|group|(?:entity-|group-)?alias))(?:\/|$)/.test(path)) {
     plan.scopes.set(scope.id, scope);
     return await simulateChange(context, plan, change);
+  }
+  if (found.match.route.path === 'services/:name' && path.startsWith('sys/')) {
+    plan.scopes.set(scope.id, scope);
+    return simulateServiceChange(context, plan, change, found.match.parameters['name'] ?? '');
   }
   const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
   const routed = { ...change, path: storedPath, mount, match: found.match };

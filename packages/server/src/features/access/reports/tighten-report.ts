@@ -20,6 +20,7 @@ import { sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
 import { cacheAccess, type Use } from './recorded-uses.ts';
 import { StateOverlay } from './state-overlay.ts';
+import { findDerivationSource } from './services.ts';
 
 /** Proposes the smallest form of a policy that allows its recorded uses, and gives nobody new access. */
 export async function reportTightened(context: ReportContext, given: string): Promise<ReportBody<TightenReport>> {
@@ -34,6 +35,12 @@ export async function reportTightened(context: ReportContext, given: string): Pr
     throw fieldError(
       'since',
       `is longer than the record, which starts at ${evidence.record_start}; shorten or omit it`,
+    );
+  const source = findDerivationSource(context, scope, `sys/policies/acl/${name}`);
+  if (source !== undefined)
+    notes.add(
+      `This policy is derived from the ${source.kind} "${source.name}", and lockstep apply undoes an edit. ` +
+        "Do not write the proposal; remove unused paths from the service's definition.",
     );
   const companions = await readCompanions(context, name);
   const { usage, callerCount } = await collectUsage(context, name);

@@ -15,6 +15,7 @@ import { PageCollector } from './pages.ts';
 import { isInPeriod } from './recorded-uses.ts';
 import { referToEntity, referToGroup, referToPolicy, referToRole } from './references.ts';
 import { iterateEntities, iterateGroups, iteratePolicyNames, readRoles } from './subjects.ts';
+import { findDerivationSource } from './services.ts';
 
 /** A visible object that may be unused. */
 interface Candidate {
@@ -42,7 +43,8 @@ export async function reportUnused(
     for (const scope of scopes)
       for await (const candidate of source(context, scope, uses)) {
         const lastMs = uses.certain.get(scope.path + (candidate.key ?? candidate.path));
-        if (lastMs === undefined || !isInPeriod(context, lastMs)) found.add([scope, candidate]);
+        const isUnused = lastMs === undefined || !isInPeriod(context, lastMs);
+        if (isUnused && isListed(context, scope, kind, candidate)) found.add([scope, candidate]);
       }
     const { items, total } = found.toPage();
     return {
@@ -62,6 +64,16 @@ export async function reportUnused(
     context.notes.add('Roles and policies have no creation time, so a listed one may be younger than the period.');
   const searched = (only ?? 'missing-policy') === 'missing-policy' ? scopes : [];
   return { unused, missing_policies: await findMissingPolicies(context, searched) };
+}
+
+/** A derived object cannot be deleted alone, so only a service's policy is listed. It represents the service. */
+function isListed(context: ReportContext, scope: Scope, kind: UnusedKind, { path }: Candidate): boolean {
+  const source = kind === 'policy' || kind.endsWith('role') ? findDerivationSource(context, scope, path) : undefined;
+  if (source === undefined) return true;
+  context.notes.add(
+    'The policy service/NAME represents a service: remove it with lockstep service delete. Other derived objects are omitted.',
+  );
+  return kind === 'policy' && source.kind === 'service';
 }
 
 function formatObject(
