@@ -4,6 +4,7 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { type CheckResult, createLocalError, runCheck } from '../failure.ts';
 import { formatJson } from '../output.ts';
+import { createDerivationFinder } from '../services/derivation.ts';
 import { type Change, listImpactConfirmations, formatImpact, type Impact, readImpact } from './impact.ts';
 import { tableRowsDefault } from './read-report.ts';
 import { resolveLimit } from './report-command.ts';
@@ -36,9 +37,22 @@ export async function approveChange(session: CommandSession, change: Change, opt
   const impact = await readImpact(api, changes, tableRowsDefault);
   const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && classifyImpact(impact) === 'none');
   if (!isQuiet) terminal.printError(formatImpact(impact, changes));
+  const undone = impact.kind === 'unsupported' ? [] : await warnIfDerived(session, change);
   if (mode === 'confirm' && options.yes !== true)
-    for (const action of listImpactConfirmations(impact)) await requireConfirmation(terminal, action);
+    for (const action of [...undone, ...listImpactConfirmations(impact)]) await requireConfirmation(terminal, action);
   return true;
+}
+
+/** Warns if a service or host group derives the object. Returns the actions that the user must confirm. */
+async function warnIfDerived({ api, terminal }: CommandSession, change: Change): Promise<readonly string[]> {
+  const path = normalizeApiPath(change.path);
+  const derivation = await createDerivationFinder(api.forLookup())(path);
+  if (derivation.kind !== 'derived') return [];
+  terminal.printError(
+    `Warning: ${path} is derived from the ${derivation.from}. lockstep apply will undo this change. ` +
+      'Change or delete the service instead.\n',
+  );
+  return [`${change.operation} a derived object`];
 }
 
 /** Adds the options of {@link approveChange} to a command. */

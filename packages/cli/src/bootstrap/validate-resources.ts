@@ -68,6 +68,7 @@ async function validateResource(
       return isKnown ? [] : [{ field: 'type', message: `type must be one of ${types.join(', ')}` }];
     }
     // The parser has checked the names of their fields.
+    case 'service':
     case 'mfa-enforcement':
     case 'namespace':
     case 'access':

@@ -16,6 +16,7 @@ import { printPlan } from '../declarative/print-plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
+import { confirmServices, isServiceStep, reviewServices } from '../declarative/services/review-services.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
@@ -51,8 +52,8 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
         await runCheck(session.exitWith, async () => {
-          const { steps, kept } = await showPlan(session, options, 'drift');
-          return steps.length + kept.length > 0 ? 'found' : 'none';
+          const { steps, kept, warnings } = await showPlan(session, options, 'drift');
+          return steps.length + kept.length + warnings.length > 0 ? 'found' : 'none';
         });
       },
     ),
@@ -65,9 +66,9 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
         const { steps, kept } = plan;
         requirePossibleSteps(steps);
         await approvePlan(session, plan, options);
-        await applyPlanSteps(session, steps);
+        const applied = await applyPlanSteps(session, steps);
         if (kept.some(({ grantsPolicies }) => grantsPolicies)) session.terminal.printError(keptAccessWarning);
-        await verifyChanges(session, steps);
+        await verifyChanges(session, applied);
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
@@ -118,7 +119,8 @@ async function showPlan(
   const declared = read(listClusterFiles(files), terminal.environment);
   await requireCurrentNamespace(api);
   await warnAboutOlderServer(session);
-  const plan = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
+  const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
+  const plan = purpose === 'drift' ? built : await reviewServices(session, built, purpose);
   const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
   printPlan(session, reviewed);
   return reviewed;
@@ -165,16 +167,46 @@ async function approvePlan(
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;
+/** The lines of a plan with this many steps are numbered. */
+const numberedStepsMin = 100;
 
-/** Applies the steps in order. After a failure, running `apply` again continues with the remaining changes. */
+/**
+ * Applies the steps in order, and returns those that it applied. After a failure, running `apply` again continues with
+ * the remaining changes.
+ */
 export async function applyPlanSteps(
-  { api, terminal }: Pick<CommandSession, 'api' | 'terminal'>,
+  session: Pick<CommandSession, 'api' | 'terminal'>,
   steps: readonly PlanStep[],
-): Promise<void> {
-  for (const step of steps) {
-    await applyPlanStep(api, step);
-    terminal.printError(`${done[step.kind]} ${getFullPath(step)}\n`);
+): Promise<readonly PlanStep[]> {
+  const applied: PlanStep[] = [];
+  const acceptedByNamespace = new Map<string, ReadonlySet<string>>();
+  for (const [index, step] of steps.entries()) {
+    if (isServiceStep(step)) {
+      const { namespace = '' } = step;
+      const accepted = acceptedByNamespace.get(namespace) ?? (await listAcceptedServices(session, steps, namespace));
+      acceptedByNamespace.set(namespace, accepted);
+      if (!accepted.has(step.path)) continue;
+    }
+    await applyPlanStep(session.api, step);
+    applied.push(step);
+    const count = steps.length < numberedStepsMin ? '' : ` (${index + 1} of ${steps.length})`;
+    session.terminal.printError(`${done[step.kind]} ${getFullPath(step)}${count}\n`);
   }
+  return applied;
+}
+
+/** Returns the paths of the services to write in a namespace. Throws if the server refuses a new or changed one. */
+async function listAcceptedServices(
+  session: Pick<CommandSession, 'api' | 'terminal'>,
+  plan: readonly PlanStep[],
+  namespace: string,
+): Promise<ReadonlySet<string>> {
+  const own = plan.filter((step) => (step.namespace ?? '') === namespace);
+  const { steps, warnings } = await confirmServices(session, own);
+  requirePossibleSteps(steps, 'The resources listed above were applied, but no service of this namespace was changed.');
+  for (const warning of warnings)
+    session.terminal.printError(`Warning: ${getFullPath(warning)} was not updated: ${warning.message}\n`);
+  return new Set(steps.map(({ path }) => path));
 }
 
 /**
@@ -186,8 +218,10 @@ async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]
     kind === 'change' && declared !== undefined ? [declared] : [],
   );
   const lines = (await buildPlan(api, changed)).steps.map(
-    (step) =>
-      `${step.declared?.place}: ${getFullPath(step)} still differs in ${step.differences.map(({ field }) => field).join(', ')}`,
+    ({ declared, differences, edits = [], outdated = [], ...step }) => {
+      const fields = differences.length === 0 ? '' : ` in ${differences.map(({ field }) => field).join(', ')}`;
+      return [`${declared?.place}: ${getFullPath(step)} still differs${fields}`, ...edits, ...outdated].join(': ');
+    },
   );
   if (lines.length === 0) return;
   const hint = 'Everything else was applied. These fields are fixed, or stored in another form: see lockstep plan.';

@@ -9,10 +9,10 @@ import { run } from '../program.ts';
 /** A real node, and the CLI for it. */
 export interface ClusterFileHarness {
   readonly node: TestNode;
-  /** Runs a command line. If `content` is given, it is passed as the cluster file. */
+  /** Runs a command line. If `content` is given, it is passed as the cluster file. A string is its text. */
   readonly lockstep: (
     line: string,
-    content?: object,
+    content?: object | string,
     token?: string,
   ) => Promise<{ readonly code: number; readonly out: string; readonly err: string }>;
   /** Writes as root and returns the response's data. Throws if the write fails. */
@@ -27,7 +27,7 @@ export async function openClusterFileHarness(): Promise<ClusterFileHarness> {
   return {
     node,
     lockstep: async (line, content, token = node.rootToken) => {
-      writeFileSync(file, JSON.stringify(content ?? {}));
+      writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content ?? {}));
       const result = { out: '', err: '' };
       const code = await run([...line.split(' '), ...(content === undefined ? [] : ['-f', file])], {
         print: (text) => (result.out += text),

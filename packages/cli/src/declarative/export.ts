@@ -10,7 +10,7 @@ import { listNamespaces, namespaceQuotaFields, defaultQuotasPath } from '../name
 import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
 import { getDefaultsForOmittedFields } from './defaults.ts';
-import { identityResourceHandler, isIdentityId } from './kinds/identity.ts';
+import { identityResourceHandler, isHostEntity, isIdentityId } from './kinds/identity.ts';
 import { exportMfa } from './kinds/mfa.ts';
 import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
@@ -22,6 +22,8 @@ import {
   listNonBuiltInMounts,
 } from './list-resources.ts';
 import { isDeclaredSecret, looksLikeCredential } from './sensitive.ts';
+import { createDerivationFinder, type DerivationFinder } from '../services/derivation.ts';
+import { exportServices, listUnderivedNames } from './services/export-services.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
 const heading = `# The cluster's configuration, for \`lockstep apply\`.
@@ -60,7 +62,8 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
   const inheritedCas = new Map([...cas].map(([name, certificate]) => [`../${name}`, certificate]));
   const isRoot = api.namespace === '';
   const mfa = await exportMfa(api);
-  const objects = await exportObjects(api);
+  const findDerivation = createDerivationFinder(api);
+  const objects = await exportObjects(api, findDerivation);
   // Such a mount obtains its CA from its parent, with the constraints of the delegation.
   const isDelegated = (mount: string): boolean => {
     const { enabled, parent = 'self' } = getObjectField(objects, `${mount}/config/rotation`) ?? {};
@@ -69,7 +72,7 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
   return omitEmpty({
     mounts: mapMounts(mounts, mountFields),
     auth: mapMounts(await listNonBuiltInMounts(api, 'sys/auth'), mountFields),
-    policies: await exportPolicies(api),
+    policies: await exportPolicies(api, findDerivation),
     pki: exportCas(new Map([...ownCas].filter(([mount]) => !isDelegated(mount))), cas),
     objects: {
       ...objects,
@@ -87,6 +90,7 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
     audit: mapMounts(isRoot ? await listNonBuiltInMounts(api, 'sys/audit') : {}, ({ type, description, options }) =>
       omitEmpty({ type, description, options: withoutCredentials(options) }),
     ),
+    services: await exportServices(api),
     namespaces: await exportNamespaces(api, { ...context, ancestorCas: inheritedCas }),
   });
 }
@@ -156,9 +160,9 @@ function omitEmpty(fields: JsonObject, empty: readonly Json[] = []): JsonObject 
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
 }
 
-async function exportPolicies(api: ApiClient): Promise<JsonObject> {
+async function exportPolicies(api: ApiClient, findDerivation: DerivationFinder): Promise<JsonObject> {
   const texts: [string, Json][] = [];
-  for (const name of await listResourceNames(api, 'sys/policies/acl')) {
+  for (const name of await listUnderivedNames(api, 'sys/policies/acl', findDerivation)) {
     if (builtInPolicies.has(name) && name !== defaultPolicyName) continue;
     const text = (await readIfExists(api, `sys/policies/acl/${name}`))?.['policy'] ?? '';
     if (name !== defaultPolicyName || text !== defaultPolicyText) texts.push([name, text]);
@@ -209,11 +213,13 @@ function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): Jso
 }
 
 /** Exports resources that can be read back as written, such as roles, configurations and quotas. */
-async function exportObjects(api: ApiClient): Promise<JsonObject> {
+async function exportObjects(api: ApiClient, findDerivation: DerivationFinder): Promise<JsonObject> {
   const all: [string, JsonObject][] = [];
   for (const path of await listWritablePaths(api)) {
     const { folder, isFolder } = path;
-    const names = isFolder ? (await listResourceNames(api, folder)).map((name) => `${folder}/${name}`) : [folder];
+    const names = isFolder
+      ? (await listUnderivedNames(api, folder, findDerivation)).map((name) => `${folder}/${name}`)
+      : [folder];
     for (const name of names) {
       const current = await genericResourceHandler.read(api, emptyResource(name));
       if (current === undefined) continue;
@@ -259,7 +265,7 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 
 /**
  * Exports groups, their member entities, entities with policies, and the `referenced` entities. Other entities are
- * omitted, because logging in recreates them.
+ * omitted, because logging in recreates them. So are those of enrolled hosts.
  */
 async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
@@ -269,6 +275,7 @@ async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Pr
     for (const name of names.map(formatValue)) {
       if (name.startsWith('../') || isIdentityId(name)) continue;
       const { policies, metadata, aliases, disabled } = await read(`identity/entity/name/${name}`);
+      if (name.startsWith('host-') && isHostEntity({ metadata })) continue;
       all[`entities/${name}`] ??= omitEmpty({ policies, metadata, aliases, disabled }, [false]);
     }
   };

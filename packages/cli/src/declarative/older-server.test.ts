@@ -26,21 +26,41 @@ test.each([
       ? { status: 429, body: { errors: ['too many requests'] } }
       : { status: 200, body: responses[path] ?? {} },
   );
-  const home = mkdtempSync(join(tmpdir(), 'lockstep-older-'));
-  onTestFinished(async () => {
-    await node.close();
-    rmSync(home, { recursive: true });
-  });
-  const file = join(home, 'cluster.yaml');
-  writeFileSync(file, '{ mounts: { ca: { type: pki } }, objects: { auth/approle/role/web: { token_ttl: 60 } } }');
-  const result = { out: '', err: '' };
-  await run(['plan', '--prune', '-f', file], {
-    print: (text) => (result.out += text),
-    printError: (text) => (result.err += text),
-    readStdin: async () => '',
-    promptHidden: undefined,
-    environment: { VAULT_ADDR: `http://${node.address}`, VAULT_TOKEN: 'hvs.x' },
-    homeDirectory: home,
-  });
+  onTestFinished(() => node.close());
+  const result = await runWithFile(
+    node.address,
+    ['plan', '--prune'],
+    '{ mounts: { ca: { type: pki } }, objects: { auth/approle/role/web: { token_ttl: 60 } } }',
+  );
   expect(result).toEqual({ out: 'Nothing differs.\n', err: expect.stringContaining('older than this CLI') });
 });
+
+test('apply writes nothing if the file has services and the server has no route for them', async () => {
+  const operations = new Set<string>();
+  const node = await openTestNode(({ path, operation }) => {
+    operations.add(operation);
+    return { status: 200, body: responses[path] ?? {} };
+  });
+  onTestFinished(() => node.close());
+  const text = 'mounts: { new: { type: kv } }\nservices:\n  orders: { owner: shop, runs_on: { hosts: web } }';
+  const { err } = await runWithFile(node.address, ['apply'], text);
+  expect(err).toContain('cluster.yaml:3: the server does not support services');
+  expect([...operations]).toEqual(['read']);
+});
+
+async function runWithFile(address: string, words: readonly string[], text: string) {
+  const home = mkdtempSync(join(tmpdir(), 'lockstep-older-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const file = join(home, 'cluster.yaml');
+  writeFileSync(file, text);
+  const result = { out: '', err: '' };
+  await run([...words, '-f', file], {
+    print: (line) => (result.out += line),
+    printError: (line) => (result.err += line),
+    readStdin: async () => '',
+    promptHidden: undefined,
+    environment: { VAULT_ADDR: `http://${address}`, VAULT_TOKEN: 'hvs.x' },
+    homeDirectory: home,
+  });
+  return result;
+}

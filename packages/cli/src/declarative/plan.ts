@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
-import { CliError, createLocalError } from '../failure.ts';
+import { createLocalError } from '../failure.ts';
 import { diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
@@ -10,10 +10,15 @@ import { mfaEnforcementHandler, mfaMethodHandler } from './kinds/mfa.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
+import { serviceHandler } from './kinds/services.ts';
 import type { DeclaredResource } from './read-file.ts';
 import { listImpossibleChanges } from './impossible-changes.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
+import { isDeclaredService } from './services/declared-service.ts';
+import { requireUnderivedResources } from './services/derived-paths.ts';
+import { planServices, requireServiceRoutes } from './services/plan-services.ts';
+import { withSourceLocation } from './source-location.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
@@ -29,18 +34,30 @@ export interface PlanStep {
   readonly isIrreplaceable?: boolean;
   /** The reasons why the cluster cannot make this change. */
   readonly obstacles?: readonly string[];
+  /** The source location of the obstacles, if it is more exact than the resource's. */
+  readonly place?: string;
   /** True if the change lets a disabled entity log in again. */
   readonly reenables?: boolean;
+  /** For a service: how its derived objects differ from its stored definition. */
+  readonly edits?: readonly string[];
+  /** For a service: the changes of roles and configurations from which it derives settings. */
+  readonly outdated?: readonly string[];
+  /** For a service: its policy and roles after the step. Undefined if they are not known. */
+  readonly derived?: readonly { readonly path: string; readonly data: JsonObject }[];
 }
 
 export interface Plan {
   /** The changes in their order, with deletions last. */
   readonly steps: readonly PlanStep[];
   readonly kept: readonly KeptResource[];
+  /** Drift of services that `apply` cannot correct, such as an owner that has lost a need. */
+  readonly warnings: readonly { readonly namespace: string; readonly path: string; readonly message: string }[];
 }
 
 /** Hides the round trips of a large file, without loading the node like many clients. */
 const concurrentReadsMax = 8;
+/** One mistake can affect every service. The plan still shows each obstacle. */
+const obstacleLinesMax = 20;
 
 const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = {
   mount: mountResourceHandler,
@@ -52,6 +69,7 @@ const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = 
   'mfa-method': mfaMethodHandler,
   'mfa-enforcement': mfaEnforcementHandler,
   secret: kvSecretResourceHandler,
+  service: serviceHandler,
   namespace: namespaceHandler,
   quotas: namespaceQuotaHandler,
   access: namespaceAccessHandler,
@@ -67,7 +85,10 @@ export async function buildPlan(
   pruning?: PruneOptions,
 ): Promise<Plan> {
   const changes: PlanStep[] = [];
+  const warnings: Plan['warnings'][number][] = [];
   const newNamespaces = new Set<string>();
+  const firstService = declared.find(isDeclaredService);
+  if (firstService !== undefined) await requireServiceRoutes(api, firstService);
   const children = declared.filter(({ kind }) => kind === 'namespace');
   const pruneSettings = new Map([
     ['', true],
@@ -78,28 +99,41 @@ export async function buildPlan(
     const isNew = newNamespaces.has(namespace);
     const prunes = pruning !== undefined && pruneSettings.get(namespace) === true && !isNew;
     const desired = prunes ? addDefaultPolicy(resources, namespace) : resources;
-    const steps = await planNamespace(api.inNamespace(namespace), desired, isNew);
-    changes.push(...steps);
+    const [scoped, others] = [api.inNamespace(namespace), desired.filter(({ kind }) => kind !== 'service')];
+    if (!isNew) await requireUnderivedResources(scoped, others);
+    const steps = await planNamespace(scoped, others, isNew);
+    const context = { earlierSteps: steps, isNewNamespace: isNew };
+    const services = await planServices(scoped, desired.filter(isDeclaredService), context);
+    changes.push(...steps, ...services.steps);
+    warnings.push(...services.warnings);
     for (const { kind, declared: resource } of steps)
       if (kind === 'create' && resource?.kind === 'namespace') newNamespaces.add(getChildNamespace(resource));
   }
-  if (pruning === undefined) return { steps: changes, kept: [] };
+  if (pruning === undefined) return { steps: changes, kept: [], warnings };
   for (const namespace of newNamespaces) pruneSettings.delete(namespace);
   const { deletions, kept } = await planPruning(api, declared, { ...pruning, pruneSettings });
   const steps = deletions.map((deletion): PlanStep => ({ ...deletion, kind: 'delete', differences: [] }));
-  return { steps: [...changes, ...steps], kept };
+  return { steps: [...changes, ...steps], kept, warnings };
 }
 
-/** Throws if the cluster cannot make one of the changes. Call it before applying the first step. */
-export function requirePossibleSteps(steps: readonly PlanStep[]): void {
-  const lines = steps.flatMap((step) =>
-    (step.obstacles ?? []).map((obstacle) => `${step.declared?.place}: ${getFullPath(step)}: ${obstacle}`),
+/**
+ * Throws if the cluster cannot make one of the changes. Call it before applying the first of the steps.
+ *
+ * @param outcome - Tells the user what has been changed.
+ */
+export function requirePossibleSteps(steps: readonly PlanStep[], outcome = 'Nothing was changed.'): void {
+  const impossible = steps.filter(({ obstacles = [] }) => obstacles.length > 0);
+  const lines = impossible.flatMap(({ obstacles = [], place, declared, ...step }) =>
+    obstacles.map((obstacle) => `${place ?? declared?.place}: ${getFullPath(step)}: ${obstacle}`),
   );
-  if (lines.length > 0)
-    throw createLocalError(
-      lines.join('\n'),
-      'Nothing was changed. Declare the current value, list the field in ignore_changes, or replace the resource by hand.',
-    );
+  if (lines.length === 0) return;
+  const omitted = lines.length > obstacleLinesMax ? [`and ${lines.length - obstacleLinesMax} more`] : [];
+  throw createLocalError(
+    [...lines.slice(0, obstacleLinesMax), ...omitted].join('\n'),
+    impossible.every(({ declared }) => declared?.kind === 'service')
+      ? outcome
+      : `${outcome} Declare the current value, list the field in ignore_changes, or replace the resource by hand.`,
+  );
 }
 
 /** Returns the relative path of the namespace that a `namespace` resource declares. */
@@ -137,7 +171,7 @@ async function planNamespace(
 }
 
 /** Returns the path, with a trailing slash, at which a `mount` resource serves requests. */
-export function getMountPath({ path }: DeclaredResource): string {
+export function getMountPath({ path }: Pick<DeclaredResource, 'path'>): string {
   return `${path.replace(/^sys\/(mounts\/)?/, '')}/`;
 }
 
@@ -203,14 +237,4 @@ export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<vo
     const current = await read(api, declared);
     await write(api, current === undefined ? declared : await resolveDesiredState(api, declared, current), current);
   });
-}
-
-/** Runs `work` and prefixes any failure with the resource's file, line and path. */
-async function withSourceLocation<T>(declared: DeclaredResource, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    throw new CliError(error.exitCode, `${declared.place}: ${getFullPath(declared)}: ${error.message}`, error.hint);
-  }
 }

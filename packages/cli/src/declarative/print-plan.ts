@@ -1,42 +1,63 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { formatImpact, type Impact } from '../access/impact.ts';
 import type { CommandSession } from '../command.ts';
-import { formatJson } from '../output.ts';
+import { formatCount } from '../access/report-text.ts';
+import { formatJson, formatPrintable } from '../output.ts';
 import { formatFieldChange } from './change-text.ts';
 import { getFullPath, type Plan, type PlanStep } from './plan.ts';
 import type { KeptResource } from './prune/plan-pruning.ts';
 import type { ReviewedPlan } from './review-plan.ts';
+import { isServiceStep } from './services/review-services.ts';
+import { formatDerivedObjects } from './services/service-text.ts';
 
 const signs = { create: '+', change: '~', delete: '-' } as const;
 const reenableWarning =
   '    RE-ENABLES a disabled entity. To keep it disabled, declare it with its aliases and disabled: true.\n';
+/** A service takes about 25 lines. Each further one gets a single line. */
+const detailedServicesMax = 10;
 
 /** Prints the changes, the kept resources, the deletions, the impact and the totals. Sensitive fields have no values. */
 export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPlan): void {
-  const { steps, kept, impact } = plan;
+  const { steps, kept, warnings, impact } = plan;
   const rows = steps.map((step, index) => toRow(plan, step, index));
   const changes = rows.filter(({ change }) => change !== 'delete');
   const deletions = rows.filter(({ change }) => change === 'delete');
-  if (format === 'json') return terminal.print(formatJson([...changes, ...kept.map(toKeptRow), ...deletions]));
-  if (rows.length + kept.length === 0) return terminal.print('Nothing differs.\n');
-  for (const row of changes) terminal.print(formatRow(row));
+  if (format === 'json')
+    return terminal.print(
+      formatJson([...changes, ...warnings.map(toWarningRow), ...kept.map(toKeptRow), ...deletions]),
+    );
+  if (rows.length + kept.length + warnings.length === 0) return terminal.print('Nothing differs.\n');
+  const services = steps.filter(isServiceStep).filter(({ obstacles = [] }) => obstacles.length === 0);
+  const brief = new Set<PlanStep>(services.slice(detailedServicesMax));
+  for (const [index, row] of changes.entries()) {
+    const step = steps[index];
+    if (step !== undefined)
+      terminal.print(brief.has(step) ? formatBriefRow(row) : formatRow(row) + formatDerivedObjects(step));
+  }
+  if (brief.size > 0)
+    terminal.print(`${formatCount(brief.size, 'service')} shown without details. -format=json has them all.\n`);
+  for (const warning of warnings)
+    terminal.print(`? ${getFullPath(warning)}\n    ${formatPrintable(warning.message)}\n`);
   for (const resource of kept) terminal.print(formatKeptResource(resource));
   for (const row of deletions) terminal.print(formatRow(row));
   if (impact !== undefined) terminal.print(`\n${formatImpact(impact, steps)}`);
   if ([...plan.contained.values()].includes(null))
     terminal.print('Containments: not checked, because sys/containment could not be read; it needs sudo.\n');
-  terminal.print(formatTotals({ steps, kept }));
+  terminal.print(formatTotals(plan));
 }
 
 function toRow({ sensitiveFields, impact, contained }: ReviewedPlan, step: PlanStep, index: number) {
   const sensitive = sensitiveFields.get(step);
-  const { kind, differences, loses, obstacles = [] } = step;
+  const { kind, differences, loses, obstacles = [], edits = [], outdated = [], derived } = step;
+  const drift = [...edits, ...outdated];
   return {
     path: getFullPath(step),
     change: kind,
     fields: differences.map(({ field, now, wanted }) =>
       sensitive?.includes(field) !== false ? { field } : { field, now: now ?? null, wanted },
     ),
+    ...(drift.length === 0 ? {} : { drift }),
+    ...(derived === undefined ? {} : { derived }),
     ...(loses === undefined ? {} : { loses }),
     ...(obstacles.length === 0 ? {} : { impossible: obstacles }),
     ...(step.reenables === true ? { reenables: true } : {}),
@@ -63,6 +84,15 @@ function toKeptRow(resource: KeptResource) {
   return { path: getFullPath(resource), change: 'keep', fields: [], reason, grants_policies: grantsPolicies };
 }
 
+function toWarningRow(warning: Plan['warnings'][number]) {
+  return { path: getFullPath(warning), change: 'warn', fields: [], reason: warning.message };
+}
+
+function formatBriefRow({ path, change, fields, drift }: ReturnType<typeof toRow>): string {
+  const names = [...fields.map(({ field }) => field), ...(drift === undefined ? [] : ['derived objects'])];
+  return `${signs[change]} ${path}${change === 'create' ? '' : ` (${names.join(', ')})`}\n`;
+}
+
 function formatRow({
   path,
   change,
@@ -71,6 +101,7 @@ function formatRow({
   reenables,
   containment,
   impossible = [],
+  drift = [],
 }: ReturnType<typeof toRow>): string {
   return [
     `${reenables === true ? '!' : signs[change]} ${path}\n`,
@@ -83,6 +114,7 @@ function formatRow({
         ? formatFieldChange(item.field, { now: item.now ?? null, wanted: item.wanted ?? null })
         : `    ${item.field}\n`,
     ),
+    ...drift.map((message) => `    ${formatPrintable(message)}\n`),
     ...impossible.map((obstacle) => `    IMPOSSIBLE: ${obstacle}\n`),
     change === 'delete' ? `    loses ${loses ?? 'only its settings'}\n` : '',
   ].join('');
@@ -93,12 +125,13 @@ function formatKeptResource(resource: KeptResource): string {
   return `? ${getFullPath(resource)}\n    ${note}; kept because ${resource.reason}\n`;
 }
 
-function formatTotals({ steps, kept }: Plan): string {
+function formatTotals({ steps, kept, warnings }: Plan): string {
   const impossibleCount = steps.filter(({ obstacles = [] }) => obstacles.length > 0).length;
   const reenabledCount = steps.filter(({ reenables }) => reenables).length;
   const totals = [
     ...Object.keys(signs).map((kind) => `${steps.filter((step) => step.kind === kind).length} to ${kind}`),
     ...(kept.length === 0 ? [] : [`${kept.length} undeclared but kept`]),
+    ...(warnings.length === 0 ? [] : [formatCount(warnings.length, 'warning')]),
     ...(reenabledCount === 0 ? [] : [`${reenabledCount} RE-ENABLED`]),
     ...(impossibleCount === 0 ? [] : [`${impossibleCount} impossible`]),
   ];

@@ -2,10 +2,13 @@ import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isMap, isNode, isScalar } from 'yaml';
 import { isJsonObject } from '@lockstep/contract/json';
+import type { ParsedService } from '@lockstep/service/parse-definition';
 import { type CliError, createLocalError } from '../failure.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, unlimitedQuotas } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { mfaEnforcementDefaults, mfaEnforcementFolder, mfaMethodDefaults, mfaMethodFolder } from './kinds/mfa.ts';
+import { parseDeclaredService } from './services/declared-service.ts';
+import { requireNoDerivedDeclarations } from './services/derived-paths.ts';
 import { requireUniqueResources } from './unique-resources.ts';
 import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
@@ -28,9 +31,12 @@ export interface DeclaredResource {
     | 'mfa-enforcement'
     | 'audit'
     | 'secret'
+    | 'service'
     | 'namespace'
     | 'quotas'
     | 'access';
+  /** The definition of this resource, which is a service. */
+  readonly service?: ParsedService;
   /** The `prune` setting of this resource, which is a namespace. */
   readonly prunes?: boolean | undefined;
   /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
@@ -56,6 +62,7 @@ export const clusterFileSections = {
   mfa: 'login MFA methods and enforcements by their names: `methods/app: { issuer: Example }`',
   audit: 'audit devices by their paths: `file: { type: file, options: { file_path: … } }`',
   secrets: 'secrets by their paths; a value may be { env: NAME }, { file: PATH } or { generate: LENGTH }',
+  services: 'services by their names: `orders: { owner: shop, runs_on: { hosts: web } }`',
   namespaces: 'child namespaces by their names: `shop: { quotas: { max_leases: 1000 }, mounts: … }`',
 } as const;
 
@@ -112,6 +119,7 @@ export function readClusterFileForPlan(
     sectionNames,
   );
   requireUniqueResources(resources);
+  requireNoDerivedDeclarations(resources);
   return fillOmittedQuotas(resources);
 }
 
@@ -151,6 +159,7 @@ function parseSections(sections: readonly Entry[], allowedKeys: readonly string[
 
 function parseEntry(section: ResourceSection, entry: Entry): DeclaredResource {
   const { file, name, place, value } = entry;
+  if (section === 'services') return parseDeclaredService(file, entry);
   const fields = isMap(value) ? value.items : [];
   return {
     ...parseResource(section, { name, given: getValue(entry), place, references: file.references }),
@@ -268,6 +277,7 @@ function sortByDependency(
     ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),
     ...(bySection.secrets ?? []),
+    ...(bySection.services ?? []),
   ];
 }
 

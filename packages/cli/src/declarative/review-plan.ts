@@ -26,6 +26,9 @@ function toChange(
   sensitive: readonly string[],
 ): Change {
   if (kind === 'delete') return { operation: 'delete', namespace, path };
+  // A write replaces a service's whole definition. A new service has no callers.
+  if (declared?.kind === 'service')
+    return { operation: 'write', namespace, path, fields: kind === 'create' ? {} : declared.data };
   // A policy is no secret, even if the plan hides it because it comes from a file.
   const hidden = declared?.kind === 'policy' ? [] : sensitive;
   const fields = differences.map(({ field, wanted }) => [field, hidden.includes(field) ? null : wanted]);

@@ -1,5 +1,7 @@
+import { fileKeys } from '@lockstep/agent/config/parse-files';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
+import { namePattern } from '@lockstep/service/names';
 import type { ApiClient } from '../api.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -19,6 +21,33 @@ const reference = {
 };
 
 const mapOfObjects = { type: 'object', additionalProperties: { type: 'object' } };
+
+const serviceName = { ...text, pattern: namePattern.source };
+const repository = { ...buildClosedSchema(['repository', 'branch'], text), required: ['repository', 'branch'] };
+const places = {
+  hosts: { ...serviceName, description: 'A host group' },
+  kubernetes: { ...text, description: 'A service account, as NAMESPACE/NAME' },
+  github: repository,
+  gitlab: repository,
+};
+const serviceFileKeys = fileKeys.filter((key) => key !== 'template_file');
+const service = {
+  type: 'object',
+  additionalProperties: false,
+  required: ['owner', 'runs_on'],
+  properties: {
+    owner: { ...text, description: 'The identity group that owns the service' },
+    runs_on: {
+      type: 'object',
+      additionalProperties: false,
+      oneOf: Object.keys(places).map((place) => ({ required: [place] })),
+      properties: { ...places, mount: { ...text, description: 'The path of the auth method' } },
+    },
+    env: { ...names, description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' },
+    files: { type: 'object', additionalProperties: buildClosedSchema(serviceFileKeys, {}) },
+    peers: { type: 'array', items: serviceName, description: 'The services that may call this one' },
+  },
+};
 
 /** The sections that do not depend on the cluster's OpenAPI document. */
 const fixedSections = {
@@ -66,6 +95,7 @@ const fixedSections = {
     },
   },
   secrets: mapOfObjects,
+  services: { type: 'object', propertyNames: serviceName, additionalProperties: service },
   namespaces: { type: 'object', additionalProperties: { $ref: '#/definitions/namespace' } },
 };
 

@@ -119,6 +119,11 @@ export async function resolveIds(api: ApiClient, kind: MemberKind, references: J
   return ids;
 }
 
+/** Reports whether `lockstep host invite` created an entity. Its name is then `host-NAME`. */
+export function isHostEntity({ metadata }: JsonObject): boolean {
+  return isJsonObject(metadata) && 'lockstep_host' in metadata;
+}
+
 /** Returns whether a member is given by its id, as an ancestor's entity or group is if the caller may not read it. */
 export function isIdentityId(reference: string): boolean {
   return /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(reference);

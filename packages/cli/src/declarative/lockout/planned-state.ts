@@ -23,13 +23,22 @@ export function createPlannedStateReader(api: ApiClient, plan: readonly PlanStep
     });
   return async (path, applied) => {
     if (!cache.has(path)) cache.set(path, await readCurrent(path));
-    let resource = cache.get(path);
-    const paths = [path, ...listIdentityPaths(path, resource)];
-    for (const step of applied)
-      if (paths.some((known) => isSameResource(step.path, known)))
-        resource = step.kind === 'delete' ? undefined : { ...resource, ...getWrittenFields(step) };
-    return resource;
+    return applyStepsTo(path, cache.get(path), applied);
   };
+}
+
+/** Returns a resource as it will be after the steps, or undefined if it will not exist. */
+export function applyStepsTo(
+  path: string,
+  current: JsonObject | undefined,
+  steps: readonly PlanStep[],
+): JsonObject | undefined {
+  let resource = current;
+  const paths = [path, ...listIdentityPaths(path, resource)];
+  for (const step of steps)
+    if (paths.some((known) => isSameResource(step.path, known)))
+      resource = step.kind === 'delete' ? undefined : { ...resource, ...getWrittenFields(step) };
+  return resource;
 }
 
 /** Returns both API paths of an entity or group: by name and by id. */

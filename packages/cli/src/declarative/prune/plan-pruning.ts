@@ -1,7 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
 import { readEngineTypes } from '../../engine-types.ts';
+import { mapServices } from '../../services/requests.ts';
 import type { DeclaredResource } from '../read-file.ts';
+import { createDerivationFinder, type DerivationFinder } from '../../services/derivation.ts';
 import { entityFolder, findUndeclaredGrants, type NamedMember } from './policy-grants.ts';
 import { findUndeclaredResources, getFolder, type UndeclaredResource } from './undeclared.ts';
 
@@ -61,14 +63,22 @@ interface Scope {
 
 async function planNamespace(api: ApiClient, declared: readonly DeclaredResource[], scope: Scope): Promise<Pruning> {
   const { namespace, prunes, types, accepted, members } = scope;
-  const grants = types === undefined ? [] : await findUndeclaredGrants(api, declared, { types, members });
+  const findDerivation = createDerivationFinder(api);
+  const allGrants = types === undefined ? [] : await findUndeclaredGrants(api, declared, { types, members });
+  const grants = await omitDerived(allGrants, findDerivation);
   const entities = grants.flatMap(({ path, loses }) =>
     loses === undefined ? [] : { path, collection: entityFolder, loses, isIrreplaceable: true },
   );
-  const undeclared = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
+  const candidates = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
+  const undeclared = await omitDerived(candidates, findDerivation);
   const reasons = new Map(grants.map(({ path, reason }) => [path, reason]));
+  const owners = declared.flatMap(({ service }) => service?.definition.owner ?? []);
+  const ownerPaths = new Set(owners.map((owner) => `identity/group/name/${owner.toLowerCase()}`));
   for (const { path } of [...grants, ...undeclared])
     if (!isAddressable(path)) reasons.set(path, 'its name is not valid in a path');
+    else if (ownerPaths.has(path.toLowerCase())) reasons.set(path, 'it owns a declared service');
+    else if ((await findDerivation(path)).kind === 'unknown')
+      reasons.set(path, 'your token may not examine whether a service or host group derives it');
   const isDeleted = ({ path, collection, isIrreplaceable }: UndeclaredResource): boolean =>
     reasons.get(path) === undefined &&
     (!isIrreplaceable || accepted.has(namespace + path) || accepted.has(namespace + collection));
@@ -89,6 +99,14 @@ async function planNamespace(api: ApiClient, declared: readonly DeclaredResource
     kept.set(path, { namespace, path, reason, grantsPolicies: true });
   }
   return { deletions, kept: [...kept.values()] };
+}
+
+async function omitDerived<T extends { readonly path: string }>(
+  resources: readonly T[],
+  findDerivation: DerivationFinder,
+): Promise<readonly T[]> {
+  const derivations = await mapServices(resources, ({ path }) => findDerivation(path));
+  return resources.filter((_, index) => derivations[index]?.kind !== 'derived');
 }
 
 /** Returns false if a request to the path would fail or reach another resource, as for a group named `ops/`. */

@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
-import { isIdentityId } from '../kinds/identity.ts';
+import { isHostEntity, isIdentityId } from '../kinds/identity.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { listEntitiesWithPolicies, listFolderEntries } from '../list-resources.ts';
 import type { DeclaredResource } from '../read-file.ts';
@@ -28,10 +28,11 @@ export interface NamedMember {
 }
 
 export const entityFolder = 'identity/entity/name';
+const deniedReason = 'your token may not examine it';
 
 /**
  * Finds the undeclared resources of one namespace that can grant a policy, also in collections that the file does not
- * use: the roles, users, mappings and configurations of auth methods, token roles, groups, and entities. An entity counts
+ * use: the roles, users, mappings and configurations of auth methods, token roles, services, groups, and entities. An entity counts
  * only if it has policies or is among the `members`. The comparison of declared resources finds all other grants.
  */
 export async function findUndeclaredGrants(
@@ -46,6 +47,7 @@ export async function findUndeclaredGrants(
   const found = [
     await reportDenial('sys/auth', async () => await findInAuthMounts(api, types)),
     await listCollection(api, 'auth/token/roles'),
+    await listCollection(api, 'sys/services'),
     await listCollection(api, 'identity/group/name'),
     await reportDenial('identity/entity/with-policies', async () => await findEntities(api)),
     await findMembers(api, undeclaredMembers),
@@ -54,8 +56,11 @@ export async function findUndeclaredGrants(
   const byPath = new Map(found.map((grant) => [grant.path, grant]));
   const listed = new Set(byPath.keys());
   const [isDeclared, isNamed] = [createDeclarationTest(compared, listed), createDeclarationTest(declared, listed)];
+  // A team that declares only services and secrets is not expected to see the auth methods and identities.
+  const kinds = new Set(declared.map(({ kind }) => kind).filter((kind) => kind !== 'secret'));
+  const isTeamFile = kinds.size === 1 && kinds.has('service');
   return [...byPath.values()]
-    .filter(({ path }) => !isDeclared(path))
+    .filter(({ path, reason }) => !isDeclared(path) && !(isTeamFile && reason === deniedReason))
     .map((grant) => (isNamed(grant.path) ? { path: grant.path, reason: 'it is not under identity' } : grant));
 }
 
@@ -83,8 +88,15 @@ async function listCollection(api: ApiClient, folder: string): Promise<readonly 
 }
 
 async function findEntities(api: ApiClient): Promise<readonly UndeclaredGrant[]> {
-  const names = await listEntitiesWithPolicies(api);
-  return names.map((name) => ({ path: `${entityFolder}/${name}`, loses: 'its ID, aliases and MFA secrets' }));
+  const found: UndeclaredGrant[] = [];
+  for (const name of await listEntitiesWithPolicies(api)) {
+    const path = `${entityFolder}/${name}`;
+    const isHost = name.startsWith('host-') && isHostEntity((await readIfExists(api, path)) ?? {});
+    found.push(
+      isHost ? { path, reason: 'it is an enrolled host' } : { path, loses: 'its ID, aliases and MFA secrets' },
+    );
+  }
+  return found;
 }
 
 /** A new alias of a member would receive the group's policies. Deleting a member would make the file invalid. */
@@ -110,7 +122,7 @@ async function reportDenial(
   try {
     return await find();
   } catch (error) {
-    if (error instanceof CliError && error.status === 403) return [{ path, reason: 'your token may not examine it' }];
+    if (error instanceof CliError && error.status === 403) return [{ path, reason: deniedReason }];
     throw error;
   }
 }

@@ -9,6 +9,7 @@ import { readIfExists } from '../kinds/resource-handler.ts';
 import { builtInPolicies, hasEntries, listResourceNames, listNonBuiltInMounts } from '../list-resources.ts';
 import { isSameResource } from '../lockout/planned-state.ts';
 import type { DeclaredResource } from '../read-file.ts';
+import { listDerivedPaths } from '../services/derived-paths.ts';
 import { normalizePath } from '../unique-resources.ts';
 import { getNestedObject } from '../writable-paths.ts';
 
@@ -40,6 +41,7 @@ const builtInCollections: ReadonlyMap<string, Loss> = new Map([
   ['sys/policies/password', noLoss],
   ['sys/quotas/lease-count', noLoss],
   ['sys/quotas/rate-limit', noLoss],
+  ['sys/services', { loses: 'its policy, roles and tokens', isIrreplaceable: false }],
 ]);
 
 /**
@@ -55,7 +57,11 @@ export async function findUndeclaredResources(
 ): Promise<readonly UndeclaredResource[]> {
   const isDeclared = createDeclarationTest(declared);
   const usedFolders = new Set(declared.flatMap(({ path }) => listFoldersAndSelf(path)));
-  // A mount, or a role with paths of its own, is in use if the file declares a resource inside it.
+  const servicePaths = declared.flatMap(({ service }) =>
+    service === undefined ? [] : [...listDerivedPaths(service), ...service.sources.map(({ path }) => path)],
+  );
+  for (const folder of servicePaths.flatMap((path) => listFoldersAndSelf(getFolder(path)))) usedFolders.add(folder);
+  // A mount, or a role with paths of its own, is in use if the file declares a resource inside it, or a service needs one.
   const isUnused = (path: string): boolean =>
     !isDeclared(path) && !usedFolders.has(path) && !usedFolders.has(path.replace(/^sys\/(?:mounts\/|(?=auth\/))/, ''));
   const folders = new Set(declared.flatMap((item) => getManagedFolder(item)));
@@ -141,8 +147,9 @@ function getManagedFolder({ kind, path }: DeclaredResource): readonly string[] {
   return [kind === 'mount' || kind === 'audit' ? path.split('/').slice(0, 2).join('/') : getFolder(path)];
 }
 
-/** Ranks folders for deletion: roles first, then the policies and keys that they reference, then mounts. */
+/** Ranks folders for deletion: services first, then roles, then the policies and keys that they reference, then mounts. */
 function deletionOrder(folder: string): number {
+  if (folder === 'sys/services') return -1;
   if (['sys/mounts', 'sys/auth', 'sys/audit'].includes(folder)) return 2;
   return ['sys/policies/acl', 'identity/oidc/key'].includes(folder) ? 1 : 0;
 }
