@@ -195,6 +195,20 @@ test('a Kubernetes role of the mount with another alias_name_source', async () =
   });
 });
 
+test('a role with another alias that was deleted before the containment', async () => {
+  site.kubernetes.accounts.create('shop/job');
+  const jwt = await site.kubernetes.accounts.token('shop/job');
+  const bound = { bound_service_account_names: 'job', bound_service_account_namespaces: 'shop' };
+  await root.ask('auth/kubernetes/role/deleted', bound);
+  const known = await root.obtain('auth/kubernetes/login', { role: 'hosts', jwt });
+  const other = await root.obtain('auth/kubernetes/login', { role: 'deleted', jwt });
+  await root.ask('auth/kubernetes/role/deleted', 'DELETE');
+  const principal = (await root.contain(await known.lookUp('entity_id'))).containment.id;
+  await root.ask('sys/containment/dismiss', { principal, items: 'auth/kubernetes/login/shop/job' });
+  const { is_resolved } = await root.readStatus(principal);
+  expect({ works: await other.works(), is_resolved }).not.toEqual({ works: true, is_resolved: true });
+});
+
 test('a login that was authenticated before the containment yields no token after the release', async () => {
   const host = await enrollHost(site, 'web-1');
   const entity_id = await root.ask('identity/entity/name/web-1', undefined, 'data.id');
