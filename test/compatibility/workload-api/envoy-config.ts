@@ -10,12 +10,28 @@ const typePrefix = 'type.googleapis.com/envoy.extensions';
  *
  * @param socket - Path of the workload's socket.
  * @param listeners - The path of a listener's Unix socket, by the name of the secret that it validates clients with.
+ * @param peers - The SPIFFE IDs of the clients to admit. Without it, any client with a valid certificate is admitted.
  */
-export function buildEnvoyConfig(socket: string, listeners: { readonly [secret: string]: string }): object {
+export function buildEnvoyConfig(
+  socket: string,
+  listeners: { readonly [secret: string]: string },
+  peers?: readonly string[],
+): object {
   const discover = (name: string): object => ({
     name,
     sds_config: { api_config_source: { api_type: 'GRPC', grpc_services: [{ envoy_grpc: agent }] } },
   });
+  const validate = (secret: string): object => {
+    const discovered = { validation_context_sds_secret_config: discover(secret) };
+    if (peers === undefined) return discovered;
+    const names = peers.map((exact) => ({ san_type: 'URI', matcher: { exact } }));
+    return {
+      combined_validation_context: {
+        ...discovered,
+        default_validation_context: { match_typed_subject_alt_names: names },
+      },
+    };
+  };
   const buildListener = ([secret, path]: readonly [string, string]): object => ({
     address: { pipe: { path } },
     filter_chains: [
@@ -28,7 +44,7 @@ export function buildEnvoyConfig(socket: string, listeners: { readonly [secret: 
             require_client_certificate: true,
             common_tls_context: {
               tls_certificate_sds_secret_configs: [discover('default')],
-              validation_context_sds_secret_config: discover(secret),
+              ...validate(secret),
             },
           },
         },

@@ -1,0 +1,135 @@
+// The agent talks to a server that passes requests on to a node, but answers with any definition that it likes.
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import { join } from 'node:path';
+import { readAgentConfig } from '@lockstep/agent/config/agent-config';
+import { startAgent } from '@lockstep/agent/daemon/agent';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { reservePorts } from '../../support/cluster/ports.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
+import { declareService, getDefinitionError, isReady, waitForService } from './services.fixture.ts';
+
+const cleanup = new AsyncDisposableStack();
+const from = 'secret/shop/api';
+const spiffe = { id: 'spiffe://example.org/service/orders', role: 'spiffe/role/hosts-web', peers: [] };
+const valid = { env: { API: from }, files: {}, spiffe };
+const json = { from, format: 'json' };
+let node: TestNode;
+let machine: HostMachine;
+let served = { version: 1, delivery: valid as unknown };
+
+afterAll(() => cleanup.disposeAsync());
+beforeAll(async () => {
+  node = cleanup.adopt(await startTestNode(), (started) => started.close());
+  await prepareForServices(node);
+  await node.data('POST', 'secret/data/shop/api', { data: { key: 'hunter2' } });
+  await declareService(node, 'orders', { env: valid.env });
+  const server = createServer((received, response) => {
+    const { url, method, headers } = received;
+    if (url === '/v1/sys/services/orders')
+      return void response
+        .setHeader('content-type', 'application/json')
+        .end(JSON.stringify({ request_id: 'forged', data: served }));
+    const forwarded = request(`${node.http}${url}`, { method, headers }, (reply) =>
+      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
+    );
+    received.pipe(forwarded.on('error', () => response.destroy()));
+  });
+  server.on('upgrade', (_, socket) => socket.destroy());
+  const { http: port } = await reservePorts();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  cleanup.defer(() => server.close().closeAllConnections());
+  machine = cleanup.use(await HostMachine.enroll(node, 'web-1', ['orders']));
+  const config = { ...readAgentConfig(machine.configFile), refreshIntervalMs: 100 };
+  const log = (...line: readonly unknown[]): void => void machine.logged.push(JSON.stringify(line));
+  machine.agent = await startAgent(config, {
+    connection: { addresses: [`http://127.0.0.1:${port}`] },
+    now: Date.now,
+    log,
+  });
+  await waitForService(machine, 'orders', isReady);
+});
+
+/** Returns the owner, group and mode of everything on the machine, except the agent's state and the generations of files. */
+const listMachine = (): string =>
+  execFileSync(
+    'find',
+    ['.', '(', '-name', '.agent', '-o', '-name', '..?*', ')', '-prune', '-o', '-printf', '%p %U %G %m\n'],
+    {
+      cwd: machine.folder,
+      encoding: 'utf8',
+    },
+  )
+    .split('\n')
+    .sort()
+    .join('\n');
+
+function serve(delivery: unknown, others: object = {}): number {
+  served = { ...others, version: served.version + 1, delivery };
+  return served.version;
+}
+
+it.each<readonly [string, object, RegExp]>([
+  ['a command', { reload: ['touch', '/tmp/reloaded'] }, /reload is unknown/],
+  ['a user', { user: 'daemon' }, /user is unknown/],
+  ['a directory', { directory: '..' }, /directory is unknown/],
+  ["a file's group", { files: { a: { ...json, group: '1' } } }, /files\.a\.group is unknown/],
+  ['a file in the parent', { files: { '../escaped': json } }, /must be named with/],
+  ['an absolute path', { files: { '/escaped': json } }, /must be named with/],
+  ['the link to the files', { files: { '..data': json } }, /must be named with/],
+  ["the agent's own file", { files: { 'svid.key': json } }, /the agent writes itself/],
+  ['a second list of peers', { files: { peers: json } }, /two files would have the name peers/],
+  ['a local template', { files: { a: { from, template_file: '/etc/shadow' } } }, /template_file is not available/],
+  ['an included file', { files: { a: { from, template: "{% include '/etc/shadow' %}" } } }, /"include" is unknown/],
+  ['a prefix that is a path', { env: { '../escaped': from } }, /a name has only letters/],
+  ['a variable that is a command', { env: { 'A=$(touch escaped);B': `${from}#key` } }, /a name has only letters/],
+  ['a reserved variable', { env: { LD_PRELOAD: `${from}#key` } }, /cannot set this variable/],
+  [
+    'a peer of two lines',
+    { spiffe: { ...spiffe, peers: [`${spiffe.id}\ninclude /etc/shadow;`] } },
+    /must be a SPIFFE ID/,
+  ],
+  ['too much text', { files: { a: { from, template: 'a'.repeat(300_000) } } }, /at most \d+ bytes/],
+])('refuses a definition with %s, and keeps the files', async (_, change, reason) => {
+  const before = [listMachine(), machine.read('run/orders/env')];
+  const version = serve({ ...valid, ...change });
+  const status = await waitForService(machine, 'orders', (one) =>
+    getDefinitionError(one).startsWith(`version ${version} `),
+  );
+  expect(getDefinitionError(status)).toMatch(reason);
+  expect(status).toMatchObject({ isReady: false, service: { version: 1 } });
+  expect([listMachine(), machine.read('run/orders/env')]).toEqual(before);
+});
+
+it('takes no local setting from beside the delivery, and writes values that a shell does not execute', async () => {
+  const before = listMachine();
+  const marker = join(machine.folder, 'escaped');
+  const value = `'$(touch ${marker})'\n\`touch ${marker}\``;
+  await node.data('POST', 'secret/data/shop/api', { data: { key: value } });
+  const local = {
+    reload: ['touch', marker],
+    user: 'daemon',
+    access: { kind: 'everyone' },
+    directory: marker,
+    name: '../escaped',
+  };
+  const version = serve({ ...valid, env: { ...valid.env, SAME: `${from}#key` } }, local);
+  await waitForService(machine, 'orders', (one) => one.isReady && one.service?.version === version);
+  await expect.poll(() => machine.read('run/orders/env')).not.toContain('hunter2');
+  const script = '. ./run/orders/env; printf %s "$SAME"';
+  expect(execFileSync('sh', ['-c', script], { cwd: machine.folder, encoding: 'utf8' })).toBe(value);
+  expect(listMachine()).toBe(before);
+});
+
+it('does not let a prefix and a field form a reserved variable', async () => {
+  await node.data('POST', 'secret/data/shop/api', { data: { preload: '/tmp/evil.so' } });
+  serve({ ...valid, env: { LD: from } });
+  const status = await waitForService(machine, 'orders', ({ items }) =>
+    items.some(({ error }) => error?.includes('LD_PRELOAD, which is reserved')),
+  );
+  expect(status.isReady).toBe(false);
+  expect(machine.read('run/orders/env')).not.toContain('LD_PRELOAD');
+});

@@ -1,0 +1,222 @@
+import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { readAgentConfig } from '@lockstep/agent/config/agent-config';
+import { parseEnvFile } from '@lockstep/agent/format/env-file';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { docCommandEnv } from '../../docs/page-commands.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { shortWaitTimeoutMs, waitUntil } from '../../support/wait.ts';
+import { HostMachine } from '../hosts/enrolled-host.fixture.ts';
+import type { SecretsCluster } from './secrets-cluster.fixture.ts';
+import {
+  configureAgent,
+  declareService,
+  getDefinitionError,
+  isReady,
+  runAgentCommand,
+  startHost,
+  startServiceCluster,
+  waitForService,
+} from './services.fixture.ts';
+
+let cluster: SecretsCluster;
+let node: TestNode;
+beforeAll(async () => {
+  cluster = await startServiceCluster();
+  ({ node } = cluster);
+});
+afterAll(() => cluster.close());
+
+const tls = { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' };
+const readVariables = (machine: HostMachine, file: string) =>
+  Object.fromEntries(parseEnvFile(machine.read(`run/${file}`)));
+const listFiles = ({ folder }: HostMachine, service: string): readonly string[] =>
+  readdirSync(join(folder, 'run', service)).filter((name) => !name.startsWith('..'));
+const lookUpToken = (token: string) => node.call('GET', 'auth/token/lookup-self', { token });
+
+it('delivers a generated secret to a host of a new cluster, from one cluster file', async () => {
+  const fresh = await startTestNode();
+  onTestFinished(() => fresh.close());
+  const input = `
+    mounts: { secret: { type: kv-v2 }, spiffe: { type: spiffe } }
+    auth: { approle: { type: approle }, spiffe: { type: spiffe } }
+    objects:
+      spiffe/config: { trust_domain: example.org }
+      auth/spiffe/config: { trust_domain: example.org, profile: local, mount: spiffe, audience: lockstep }
+    policies:
+      shop: |
+        path "secret/data/shop/*"  { capabilities = ["create", "read", "update"] }
+        path "sys/services/shop-*" { capabilities = ["create", "read", "update", "delete"] }
+    identity: { groups/shop: { policies: [shop] } }
+    secrets: { secret/shop/orders: { key: { generate: 32 } } }
+    services: { shop-orders: { owner: shop, runs_on: { hosts: web }, env: { API: secret/shop/orders } } }`;
+  const file = join(createTemporaryFolder('lockstep-cluster-file-').path, 'cluster.yaml');
+  writeFileSync(file, input);
+  const env = { ...docCommandEnv, LOCKSTEP_ADDR: fresh.http, LOCKSTEP_TOKEN: fresh.rootToken };
+  await promisify(execFile)(process.execPath, [join(repositoryRoot, 'packages/cli/src/main.ts'), 'apply', '-f', file], {
+    env,
+  });
+  await using machine = await startHost(fresh, 'web-1', { services: ['shop-orders'] });
+  await waitForService(machine, 'shop-orders', isReady);
+  const { API_KEY: key } = readVariables(machine, 'shop-orders/api.env');
+  expect((await fresh.data('GET', 'secret/data/shop/orders'))['data']).toEqual({ key });
+});
+
+it("delivers a service's variables, files, identity and peers with the service's own token", async () => {
+  const DB = await cluster.createRole('orders');
+  await declareService(node, 'billing');
+  const env = { API: 'secret/shop/api', DB, PGUSER: `${DB}#username` };
+  await declareService(node, 'orders', { env, files: { 'tls.pem': tls }, peers: ['billing'] });
+  await using machine = await HostMachine.enroll(node, 'first', ['orders']);
+  await machine.startAgent();
+  const status = await runAgentCommand(machine, 'status -wait=60s orders');
+  expect(status).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('orders: version 1 of the definition is in use'),
+  });
+  expect(status.out).toContain(`only the agent's user can read the files, because this machine has no user "orders"`);
+  expect(statSync(join(machine.folder, 'run/orders')).mode & 0o777).toBe(0o700);
+
+  expect(listFiles(machine, 'orders').join(' ')).toBe(
+    'api.env bundle.pem db.env env peers socket svid.key svid.pem tls.pem token',
+  );
+  expect(machine.read('run/orders/api.env')).toBe("API_KEY=hunter2\nAPI_URL='a b'\n");
+  const { DB_USERNAME: username, DB_PASSWORD: password } = readVariables(machine, 'orders/db.env');
+  await cluster.query({ username, password });
+  const all = { API_KEY: 'hunter2', API_URL: 'a b', DB_USERNAME: username, DB_PASSWORD: password, PGUSER: username };
+  expect(readVariables(machine, 'orders/env')).toEqual(all);
+  expect(machine.read('run/orders/peers')).toBe('spiffe://example.org/service/billing\n');
+  expect(new X509Certificate(machine.read('run/orders/svid.pem')).subjectAltName).toBe(
+    'URI:spiffe://example.org/service/orders',
+  );
+  expect(new X509Certificate(machine.read('run/orders/tls.pem')).subject).toBe('CN=orders.example.com');
+  const token = machine.read('run/orders/token');
+  expect((await lookUpToken(token)).body).toMatchObject({ data: { policies: ['default', 'service/orders'] } });
+  expect(machine.agent?.listServiceReports()).toEqual([{ name: 'orders', version: 1, ready: true, error: '' }]);
+
+  expect(await runAgentCommand(machine, 'revoke')).toMatchObject({ code: 0 });
+  expect(existsSync(join(machine.folder, 'run/orders'))).toBe(false);
+  expect((await lookUpToken(token)).status).toBe(403);
+  await expect.poll(() => cluster.listLeases(DB)).toEqual([]);
+});
+
+it('follows a changed definition without a poll, and replaces only what has changed', async () => {
+  const [KEPT, DROPPED] = [await cluster.createRole('kept'), await cluster.createRole('dropped')];
+  await declareService(node, 'changing', { env: { KEPT, DROPPED }, files: { 'tls.pem': tls } });
+  const reload = ['sh', '-c', 'cd $LOCKSTEP_DIRECTORY; echo *.env >> ../../reloads'];
+  const services = { changing: { reload, revocation_delay: '0s' } };
+  await using machine = await startHost(node, 'second', { refresh_interval: '1h', services });
+  await waitForService(machine, 'changing', isReady);
+  await waitUntil(() => machine.logged.some((line) => line.includes('subscribed to changes')));
+  const readKept = () =>
+    ['kept.env', 'tls.pem', 'svid.pem', 'token'].map((file) => machine.read(`run/changing/${file}`));
+  const before = readKept();
+
+  await declareService(node, 'changing', { env: { KEPT, API: 'secret/shop/api' }, files: { 'tls.pem': tls } });
+  await expect
+    .poll(() => machine.read('reloads'), { timeout: shortWaitTimeoutMs })
+    .toBe('dropped.env kept.env\napi.env kept.env\n');
+  expect(readKept()).toEqual(before);
+  await expect.poll(() => cluster.listLeases(DROPPED)).toEqual([]);
+  expect(await cluster.listLeases(KEPT)).toHaveLength(1);
+  expect(await waitForService(machine, 'changing', isReady)).toMatchObject({ service: { version: 2 } });
+
+  // A service whose new secret is missing keeps its variables, and is not ready.
+  await declareService(node, 'changing', { env: { KEPT, API: 'secret/shop/late' } });
+  await waitForService(machine, 'changing', ({ files }) => files.some(({ state }) => state === 'outdated'));
+  expect(readVariables(machine, 'changing/env')).toMatchObject({ API_KEY: 'hunter2' });
+  expect(await runAgentCommand(machine, 'status')).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/secret\/shop\/late[^]*lockstep service check changing/),
+  });
+  await cluster.write('secret/data/shop/late', { data: { key: 'new' } });
+  await waitForService(machine, 'changing', isReady);
+  expect(machine.read('run/changing/api.env')).toBe('API_KEY=new\n');
+});
+
+it.each([
+  ['deleted', (name: string) => node.data('DELETE', `sys/services/${name}`)],
+  ['moved', (name: string) => declareService(node, name, { runs_on: { hosts: 'batch' } })],
+])('removes a service that was %s, and delivers it again when it returns', async (name, remove) => {
+  const env = { DB: await cluster.createRole(name) };
+  await declareService(node, name, { env });
+  // Without a token file, the service still needs a token to read its definition.
+  await using machine = await startHost(node, `host-${name}`, {
+    refresh_interval: '1s',
+    services: { [name]: { token: false } },
+  });
+  await waitForService(machine, name, isReady);
+  await remove(name);
+  const status = await waitForService(machine, name, (one) =>
+    getDefinitionError(one).includes('does not run on the host group "web"'),
+  );
+  expect(status).toMatchObject({ isReady: false, service: { version: 0 } });
+  expect(
+    [`run/${name}`, `run/.agent/workloads/${name}`].filter((path) => existsSync(join(machine.folder, path))),
+  ).toEqual([]);
+  await expect.poll(() => cluster.listLeases(env.DB)).toEqual([]);
+
+  await declareService(node, name, { env });
+  await waitForService(machine, name, isReady);
+  const { DB_USERNAME: username, DB_PASSWORD: password } = readVariables(machine, `${name}/env`);
+  await cluster.query({ username, password });
+});
+
+it('keeps the files of a service whose login is broken, but does not call it ready', async () => {
+  await declareService(node, 'broken', { env: { API: 'secret/shop/api' } });
+  await using machine = await startHost(node, 'third', { refresh_interval: '1s', services: ['broken'] });
+  await waitForService(machine, 'broken', isReady);
+  await node.data('DELETE', 'auth/spiffe/role/service-broken');
+  await cluster.write('auth/token/revoke', { token: machine.read('run/broken/token') });
+  const status = await waitForService(machine, 'broken', (one) => getDefinitionError(one).includes('cannot log in'));
+  expect(status.isReady).toBe(false);
+  expect(machine.read('run/broken/env')).toContain('hunter2');
+  await declareService(node, 'broken', { env: { API: 'secret/shop/api' } });
+  await waitForService(machine, 'broken', isReady);
+});
+
+it('adds and removes a service at a reload, and is ready without any once the host has logged in', async () => {
+  await declareService(node, 'added');
+  await using machine = await startHost(node, 'fourth', {});
+  const reload = async (services: readonly string[]): Promise<void> => {
+    configureAgent(machine, { services });
+    await machine.agent?.reload(() => readAgentConfig(machine.configFile));
+  };
+  expect(await runAgentCommand(machine, 'status -wait=60s')).toMatchObject({ code: 0 });
+  await reload(['added']);
+  await waitForService(machine, 'added', isReady);
+  expect([machine.read('run/added/env'), machine.read('run/added/peers')]).toEqual(['', '']);
+  const token = machine.read('run/added/token');
+  await reload([]);
+  await expect.poll(async () => (await lookUpToken(token)).status).toBe(403);
+  expect(existsSync(join(machine.folder, 'run/added'))).toBe(false);
+
+  await machine.agent?.stop();
+  configureAgent(machine, { login: { method: 'approle', role_id: 'unknown' } });
+  await machine.startAgent();
+  expect(await runAgentCommand(machine, 'status')).toMatchObject({ code: 2 });
+});
+
+it('continues with the saved definition and credentials after a restart during an outage', async () => {
+  const env = { DB: await cluster.createRole('lasting') };
+  await declareService(node, 'lasting', { env });
+  await using machine = await startHost(node, 'fifth', { services: ['lasting'] });
+  await waitForService(machine, 'lasting', isReady);
+  const readFiles = () => ['env', 'svid.key', 'token'].map((file) => machine.read(`run/lasting/${file}`));
+  const before = readFiles();
+  await machine.agent?.stop();
+  await node.stop();
+  await machine.startAgent();
+  const status = await waitForService(machine, 'lasting', (one) => one.isReady && getDefinitionError(one) !== '');
+  expect(status.service?.version).toBe(1);
+  await node.start();
+  await waitForService(machine, 'lasting', ({ items }) => items.every(({ error }) => error === undefined));
+  expect(readFiles()).toEqual(before);
+  expect(await cluster.listLeases(env.DB)).toHaveLength(1);
+});
