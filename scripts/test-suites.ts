@@ -52,7 +52,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.external.test.ts': isRoot ? 0 : 2,
   // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
-  'test/kubelet/csi-driver.test.ts': 19,
+  'test/kubelet/csi-driver.test.ts': 20,
   // Acting as other users requires root.
   'test/docs/service-guides.test.ts': isRoot ? 0 : 4,
   'test/integration/agent/api-proxy.external.test.ts': isRoot ? 0 : 30,

@@ -1,6 +1,6 @@
 // Follows the guides in docs/services as Ann, who has only her team's policy. The tests run in order.
 // test/kubelet follows the guide for Kubernetes.
-import { expect, afterAll, beforeAll, describe, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { listBlocks } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
@@ -64,11 +64,13 @@ describe('a CI job', () => {
   });
 });
 
-describe.skipIf(!isRoot)('on a host', () => {
+describe('on a host', () => {
   const listAccounts = async (): Promise<readonly string[]> =>
     (await site.runOnHost('cat /var/log/journal')).match(/(?<=^connected as ).*/gm) ?? [];
 
+  beforeEach((context) => context.skip(!isRoot, 'creating users on the simulated host needs root'));
   beforeAll(async () => {
+    if (!isRoot) return;
     await site.installHost();
     expect(await site.followAsAdministrator(readSections('prepare', /^4\./))).toMatch(/^web-1 +web +enrolled/m);
   });

@@ -3,7 +3,7 @@ import type { TestNode } from '../support/cluster/test-node.ts';
 /** Creates the login role `orders` for the service account `shop/orders`, its secret, and the SPIFFE role `pods`. */
 export async function createOrdersRoles(node: TestNode): Promise<void> {
   const { accessor } = await node.data('GET', 'sys/auth/kubernetes');
-  const account = `identity.entity.aliases.${accessor}.metadata.service_account`;
+  const account = `identity.entity.aliases.${String(accessor)}.metadata.service_account`;
   const objects = {
     'sys/mounts/spiffe': { type: 'spiffe' },
     'spiffe/config': { trust_domain: 'example.org' },
