@@ -25,6 +25,7 @@ The block survives apply, import, upgrades and restores. It is lost in a restore
 and in the promotion of a region that has not confirmed it. It does not stop:
   - SVIDs and certificates at peers that do not check for revocation, until they expire
   - logins with a certificate that is unstored or from a child or sibling namespace, or with another's password or secret ID
+  - another entity as which the same password or key logs in
   - orphan tokens, secret IDs and certificates from before the upgrade that added containment
   - the tokens of a source Vault during a migration`;
 

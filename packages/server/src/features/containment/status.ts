@@ -205,6 +205,10 @@ export function listNotes(
       'A login is not blocked if it uses a certificate that is unstored or from a child or sibling namespace, or a password or secret ID that the principal read or set for another.',
     ],
     [
+      !isCredential,
+      'If the same password or key has logged in as another entity, at another mount or a deleted role, contain that entity too.',
+    ],
+    [
       true,
       'Repeat this containment if you restore an earlier snapshot into a new cluster, or promote a standby that has not received it.',
     ],
