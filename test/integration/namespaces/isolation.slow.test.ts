@@ -165,7 +165,9 @@ function callRoute(
     const required = Object.entries(route.fields).filter(
       ([name, field]) => field.isRequired && !listPathFields(route).includes(name),
     );
-    const filler = [...required.map(([name]) => [name, 'x']), ...('paths' in route.fields ? [['paths', 'x']] : [])];
+    // A host's name is unique across groups, so each group gets a host of its own.
+    const value = values.get('group') ?? 'x';
+    const filler = [...required.map(([name]) => [name, value]), ...('paths' in route.fields ? [['paths', 'x']] : [])];
     return session.call(methods[route.operation], path, Object.fromEntries([...filler, ...fields]));
   }
   const query = new URLSearchParams(fields);
