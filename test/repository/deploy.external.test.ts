@@ -335,6 +335,7 @@ it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
       ['.ts'],
       [
         'packages/server/src/telemetry/metrics',
+        'packages/server/src/features/containment',
         'packages/server/src/features/regions',
         'packages/server/src/features/time',
         'packages/server/src/features/usage',
