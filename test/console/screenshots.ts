@@ -11,6 +11,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
 import { seedAccess } from './seed-access.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
+import { owner, seedServices, startHost } from './seed-services.ts';
 
 interface Shot {
   readonly name: string;
@@ -24,7 +25,8 @@ const click = (page: Page, name: string): Promise<void> => page.getByRole('butto
 const expand = (page: Page, text: string): Promise<void> => page.locator('summary', { hasText: text }).click();
 
 const documentedShots: readonly Shot[] = [
-  { name: 'home', hash: '#/home', ready: 'None from the' },
+  { name: 'services', hash: '#/services', ready: 'None from the' },
+  { name: 'overview', hash: '#/overview', ready: 'Guided setup' },
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
   { name: 'certificates', hash: '#/certificates/pki', ready: 'node-1.example.com' },
@@ -40,6 +42,8 @@ const documentedShots: readonly Shot[] = [
 ];
 // biome-ignore format: a table, one row for each page
 const otherShots: readonly Shot[] = [
+  { name: 'hosts', hash: '#/hosts', ready: 'web-3' },
+  { name: 'derived', hash: '#/access/policy/service%2Fshop-orders', ready: 'belongs to the service' },
   { name: 'mounts', hash: '#/secrets', ready: 'Team secrets' },
   { name: 'folder', hash: '#/secrets/secret/web/', ready: 'cdn-token' },
   { name: 'import', hash: '#/secrets/secret/web/cdn-token?edit=yes', ready: 'Import', prepare: (page) => click(page, 'Import .env') },
@@ -75,7 +79,7 @@ const otherShots: readonly Shot[] = [
 ];
 /** Pages of a user with a narrow policy. Only the first is documented. */
 const developerShots: readonly Shot[] = [
-  { name: 'developer', hash: '#/home', ready: 'My certificate roles' },
+  { name: 'developer', hash: '#/overview', ready: 'My certificate roles' },
   { name: 'developer-folder', hash: '#/secrets/secret/', ready: 'web/' },
   { name: 'developer-secret', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions' },
   { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
@@ -83,6 +87,23 @@ const developerShots: readonly Shot[] = [
   { name: 'developer-denied', hash: '#/secrets/secret/billing/stripe', ready: 'You do not have access' },
   { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
   { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },
+];
+/** Pages of a member of a team that owns services. Only the first is documented. */
+const ownerShots: readonly Shot[] = [
+  { name: 'service', hash: '#/services/shop-orders', ready: 'Recent denials' },
+  {
+    name: 'service-fix',
+    hash: '#/services/shop-orders',
+    ready: 'Recent denials',
+    prepare: (page) => page.getByRole('button', { name: /^Add the/ }).click(),
+  },
+  {
+    name: 'service-end',
+    hash: '#/services/shop-web',
+    ready: 'Holds now',
+    prepare: (page) => page.getByText('On a laptop').scrollIntoViewIfNeeded(),
+  },
+  { name: 'my-services', hash: '#/services', ready: 'My services' },
 ];
 const [reviewFolder, ...selectedNames] = process.argv.slice(2);
 const folder = reviewFolder ?? join(repositoryRoot, 'docs', 'images');
@@ -103,6 +124,8 @@ try {
   mkdirSync(folder, { recursive: true });
   await seedAdministration(cluster);
   await seedAccess(await cluster.waitForLeader());
+  await seedServices(await cluster.waitForLeader());
+  await using _host = await startHost(await cluster.waitForLeader(), 'web-3');
   await takeScreenshots(browser);
 } finally {
   await browser.close();
@@ -126,6 +149,11 @@ async function takeScreenshots(browser: Browser): Promise<void> {
   await page.getByLabel('Password').fill('lovelace-1815');
   await click(page, 'Log in');
   await captureAll(page, reviewFolder === undefined ? developerShots.slice(0, 1) : developerShots);
+  await logOut(page);
+  await page.getByLabel('User name').fill(owner.username);
+  await page.getByLabel('Password').fill(owner.password);
+  await click(page, 'Log in');
+  await captureAll(page, reviewFolder === undefined ? ownerShots.slice(0, 1) : ownerShots);
   await logOut(page);
   await logIn(page, cluster.rootToken);
   await captureAll(page, shots);

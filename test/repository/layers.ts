@@ -47,7 +47,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'database-plugin': ['contract', 'x509'],
 
   // The web console uses only the HTTP API.
-  console: ['contract/access-reports', 'contract/containment-reports'],
+  console: ['contract/access-reports', 'contract/containment-reports', 'contract/service-reports'],
 
   storage: ['contract', 'core', 'seal'],
 

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { decodeBase64Text, encodeBase64 } from './api/base64.ts';
 import { readValidityMs } from './api/certificate-validity.ts';
 import { buildKvGetCommand } from './api/kv.ts';
@@ -10,6 +11,7 @@ import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
 import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
 import { classifyFieldChange } from './pages/secret-versions.tsx';
+import { listDeliveryLines } from './pages/services/delivery.tsx';
 import { formatDuration } from './components/time.tsx';
 
 describe('hash routes', () => {
@@ -54,6 +56,22 @@ it('shell-quotes the secret name in a copied command', () => {
   expect(buildKvGetCommand('', mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
   expect(buildKvGetCommand('shop', mount, 'app')).toBe('lockstep kv get -namespace=shop -mount=team/kv app');
   expect(buildKvGetCommand('', mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
+});
+
+describe('delivery lines', () => {
+  it.each(['orders', '404', '1e3', 'no', 'null'])('keep the name %s a string', (name) => {
+    const [line] = listDeliveryLines({ name, runs_on: { hosts: 'web' } }, '');
+    expect(parse(line!.text, { version: '1.1' })).toEqual({ services: [name] });
+  });
+
+  it("name a job's namespace and auth mount", () => {
+    const place = { gitlab: { repository: 'acme/shop', branch: 'main' }, mount: 'ci' };
+    const [lines] = listDeliveryLines({ name: 'deploy', runs_on: place }, 'shop');
+    expect(parse(lines!.text)).toEqual({
+      id_tokens: { LOCKSTEP_ID_TOKEN: { aud: 'lockstep' } },
+      script: "lockstep run -namespace=shop -service deploy -login 'gitlab,mount=ci' -- COMMAND",
+    });
+  });
 });
 
 it('classifies field changes between two versions', () => {

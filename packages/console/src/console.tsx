@@ -62,7 +62,7 @@ function createSession({ credentials, self }: Login, selected: string, { setWait
     // The layout reads the real permissions and mounts.
     permissions: unrestricted,
     mounts: [],
-    homeCache: new Map(),
+    overviewCache: new Map(),
     end,
     request: async (path, options) => {
       try {

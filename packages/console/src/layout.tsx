@@ -5,7 +5,7 @@ import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { NamespacePicker } from './pages/namespaces/namespace-picker.tsx';
-import { type Access, homeSection, readAccess, type Section, sections } from './sections.ts';
+import { type Access, getStartSection, readAccess, type Section, sections } from './sections.ts';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
@@ -52,7 +52,7 @@ interface FrameProps extends LayoutProps {
 function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.Element {
   const { namespace } = useSession();
   const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
-  const active = sections.find(({ section }) => section === route.section) ?? homeSection;
+  const active = sections.find(({ section }) => section === route.section) ?? getStartSection(access);
   const isListed = (item: Section): boolean =>
     item.name !== undefined && isAvailable(item) && access !== undefined && item.isOffered?.(access) !== false;
   const isSearching = route.section === 'find';
@@ -131,7 +131,7 @@ function HeaderLogo({ showsMembers }: { readonly showsMembers: boolean }): JSX.E
     state: member['is_reachable'] !== true ? 'unreachable' : member['is_leader'] === true ? 'leader' : 'follower',
   }));
   return (
-    <a class="mark" href={buildLink('home')}>
+    <a class="mark" href={buildLink('')}>
       <ClusterLogo members={indicators} />
       <span>Lockstep</span>
     </a>

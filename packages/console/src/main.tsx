@@ -6,6 +6,7 @@ import './style/components.css';
 import './style/forms.css';
 import './style/pages.css';
 import './style/reports.css';
+import './style/services.css';
 import { render } from 'preact';
 import { handleOidcCallback } from './api/oidc.ts';
 import { Console } from './console.tsx';

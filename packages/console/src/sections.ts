@@ -10,9 +10,11 @@ import { CertificatesPage } from './pages/certificates.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { CredentialsPage } from './pages/credentials.tsx';
 import { SetupPage } from './pages/guides/setup.tsx';
-import { HomePage } from './pages/home/home.tsx';
 import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
 import { NamespacesPage } from './pages/namespaces/namespaces.tsx';
+import { OverviewPage } from './pages/overview/overview.tsx';
+import { HostsPage } from './pages/services/hosts.tsx';
+import { ServicesPage } from './pages/services/services.tsx';
 import { ToolsPage } from './pages/tools/tools.tsx';
 import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
@@ -64,9 +66,24 @@ function configuresEngines(access: Access): boolean {
   return managesMounts(access) || access.can('sys/mounts', 'read') || access.mounts.some(isConfigured);
 }
 
-export const homeSection: Section = { section: 'home', name: 'Home', Page: HomePage };
+const readsServices = ({ canBelow }: Access): boolean => canBelow('sys/services/', 'read');
+const servicesSection: Section = {
+  section: 'services',
+  name: 'Services',
+  Page: ServicesPage,
+  isOffered: readsServices,
+};
+const overviewSection: Section = { section: 'overview', name: 'Overview', Page: OverviewPage };
+
+/** Returns the section for a link that names none. `access` is undefined while it is loading. */
+export function getStartSection(access: Access | undefined): Section {
+  return access !== undefined && readsServices(access) ? servicesSection : overviewSection;
+}
+
 export const sections: readonly Section[] = [
-  homeSection,
+  servicesSection,
+  { section: 'hosts', name: 'Hosts', Page: HostsPage, isOffered: ({ can }) => can('sys/hosts', 'read') },
+  overviewSection,
   {
     section: 'secrets',
     name: 'Secrets',

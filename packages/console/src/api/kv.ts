@@ -180,6 +180,24 @@ export async function writeSecret(
   await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body });
 }
 
+/** Adds fields to a secret, or creates it. Unlike a patch, it needs no `patch` capability, and never replaces a field. */
+export async function addSecretFields(
+  session: Session,
+  mount: KvMount,
+  name: string,
+  added: JsonObject,
+): Promise<void> {
+  const { fields, version } = await readSecret(session, mount, name).catch((error: unknown): SecretValue => {
+    if (!(error instanceof ApiError) || error.status !== 404) throw error;
+    // The response for a deleted secret has the version that check-and-set needs.
+    return { fields: {}, version: asNumber(asObject(asObject(error.body['data'])['metadata'])['version']) };
+  });
+  const existing = Object.keys(added).find((field) => Object.hasOwn(fields, field) && fields[field] !== null);
+  if (existing !== undefined)
+    throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);
+  await writeSecret(session, mount, name, { value: { ...fields, ...added }, cas: version });
+}
+
 /** Formats a value for display: strings unchanged, other types as JSON. */
 export function formatValue(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value, undefined, 2);

@@ -1,4 +1,4 @@
-import { type JsonObject, isJsonObject, asString, parseExactJson } from './fields.ts';
+import { type JsonObject, isJsonObject, asObject, asString, parseExactJson } from './fields.ts';
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
@@ -40,9 +40,12 @@ export class ApiError extends Error {
   readonly code: string | undefined;
   /** The response's `X-Lockstep-Subcode` header, such as `policy`. */
   readonly subcode: string | undefined;
+  /** The response's JSON. It is empty if there is none. */
+  readonly body: JsonObject;
 
-  constructor(status: number, message: string, headers?: Headers) {
+  constructor(status: number, message: string, headers?: Headers, body?: unknown) {
     super(message);
+    this.body = asObject(body);
     this.status = status;
     this.code = headers?.get('X-Lockstep-Error') ?? undefined;
     this.subcode = headers?.get('X-Lockstep-Subcode') ?? undefined;
@@ -130,7 +133,7 @@ export async function sendRequest(
   if (response.ok) return response;
   // A load balancer's error page is not JSON.
   const json: unknown = await response.json().catch(() => undefined);
-  throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers);
+  throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers, json);
 }
 
 export function parseResponse(json: unknown): ApiResponse {

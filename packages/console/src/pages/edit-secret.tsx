@@ -72,7 +72,11 @@ export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel 
           onDone();
         }}
       >
-        {json === undefined ? <Rows rows={rows} onChange={setRows} /> : <JsonBox json={json} onChange={setJson} />}
+        {json === undefined ? (
+          <SecretRows rows={rows} onChange={setRows} />
+        ) : (
+          <JsonBox json={json} onChange={setJson} />
+        )}
       </ActionForm>
     </>
   );
@@ -119,7 +123,7 @@ function ImportEnvButton({ rows, onChange }: RowsProps): JSX.Element {
   );
 }
 
-function Rows({ rows, onChange }: RowsProps): JSX.Element {
+export function SecretRows({ rows, onChange }: RowsProps): JSX.Element {
   const set = (id: number, change: Partial<Row>): void =>
     onChange(rows.map((row) => (row.id === id ? { ...row, ...change } : row)));
   return (

@@ -12,6 +12,7 @@ import { ConfirmButton, ConfirmDialog } from '../components/confirm-button.tsx';
 import { Breadcrumbs } from '../components/navigation.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { ObjectTabs } from './inventory/object-tabs.tsx';
+import { DerivedNotice } from './services/derived-notice.tsx';
 
 const policyTemplate = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
@@ -53,6 +54,7 @@ export function PolicyHeader({
           </ConfirmButton>
         )}
       </header>
+      <DerivedNotice path={path} />
       {name === '' ? null : (
         <ObjectTabs path={path} editLink={buildLink('access', ['policy', name])} current={current} />
       )}

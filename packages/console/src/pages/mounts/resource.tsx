@@ -14,6 +14,7 @@ import { getResourcePath, readResource, type ResourceRef } from '../../forms/res
 import { capitalize, isPrincipalType } from '../../forms/schema.ts';
 import { navigate } from '../../router.ts';
 import { ObjectTabs } from '../inventory/object-tabs.tsx';
+import { DerivedNotice } from '../services/derived-notice.tsx';
 import { buildMountLink } from './mount-list.tsx';
 
 interface ResourcePageProps {
@@ -51,6 +52,7 @@ export function ResourcePage({ resource, links, backLink }: ResourcePageProps): 
         <h1 class={name === '' ? undefined : 'mono'}>{title}</h1>
         {values === undefined ? null : <Actions resource={resource} title={title} onDeleted={goBack} />}
       </header>
+      <DerivedNotice path={getResourcePath(resource)} />
       {values !== undefined && isPrincipalType(type) ? (
         <ObjectTabs
           path={getResourcePath(resource)}

@@ -1,4 +1,4 @@
-// The checks on the home page that concern access to secrets.
+// The checks on the overview page that concern access to secrets.
 import { canReadReport, readReport } from '../../api/access-reports.ts';
 import type { Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
@@ -11,7 +11,7 @@ import type { Check, Finding } from './checks.ts';
 import { callContainment, listContainments } from '../../api/containment.ts';
 import { summarizeStatus } from '../containment/lists.tsx';
 
-/** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
+/** The report on unused objects reads every secret and use, so the overview page reuses it for this long. */
 const unusedReportAgeMsMax = 15 * 60_000;
 /** Each containment's status is a request of its own. */
 const checkedContainmentsMax = 10;
@@ -74,13 +74,13 @@ async function checkRotations(request: Requester, nowMs: number): Promise<Findin
   };
 }
 
-async function checkUnused({ request, homeCache }: Session, nowMs: number): Promise<Finding> {
-  let cached = homeCache.get('unused');
+async function checkUnused({ request, overviewCache }: Session, nowMs: number): Promise<Finding> {
+  let cached = overviewCache.get('unused');
   if (cached === undefined || nowMs - cached.requestedMs > unusedReportAgeMsMax) {
     // The request outlives the page, so that leaving and returning does not start another one.
     cached = { requestedMs: nowMs, report: readReport(request, 'unused', { since: `${defaultUnusedDays}d` }) };
-    homeCache.set('unused', cached);
-    cached.report.catch(() => homeCache.clear());
+    overviewCache.set('unused', cached);
+    cached.report.catch(() => overviewCache.clear());
   }
   const { unused, missing_policies: missing, evidence, is_restricted: isRestricted } = await cached.report;
   const pages = unusedKinds.map(([kind, noun]) => ({ ...unused[kind], noun })).filter(({ total }) => total > 0);

@@ -22,15 +22,13 @@ const guides = [
 const detailsMax = 5;
 
 /** Shows what needs attention, the guided setups that the token may follow, and its secrets and roles. */
-export function HomePage(): JSX.Element {
-  const { namespace, permissions, mounts } = useSession();
-  const allowedChecks = [...checks, ...accessChecks].filter(
-    ({ isRootOnly, isAllowed }) => (!isRootOnly || namespace === '') && isAllowed(permissions, mounts),
-  );
+export function OverviewPage(): JSX.Element {
+  const { permissions } = useSession();
+  const allowedChecks = useAllowedChecks();
   const allowedGuides = guides.filter(({ folder }) => permissions.canBelow(folder, 'create', 'update'));
   return (
     <>
-      <h1>Home</h1>
+      <h1>Overview</h1>
       <ul class="rows checks" aria-label="Status">
         {allowedChecks.map((check) => (
           <CheckRow key={check.title} check={check} />
@@ -51,6 +49,24 @@ export function HomePage(): JSX.Element {
       )}
       <ItemSections explainsEmpty={allowedChecks.length + allowedGuides.length === 0} />
     </>
+  );
+}
+
+/** Shows one line for each check that needs attention or could not run. */
+export function AttentionList(): JSX.Element {
+  return (
+    <ul class="rows checks brief" aria-label="Needs attention">
+      {useAllowedChecks().map((check) => (
+        <CheckRow key={check.title} check={check} isBrief />
+      ))}
+    </ul>
+  );
+}
+
+function useAllowedChecks(): readonly Check[] {
+  const { namespace, permissions, mounts } = useSession();
+  return [...checks, ...accessChecks].filter(
+    ({ isRootOnly, isAllowed }) => (!isRootOnly || namespace === '') && isAllowed(permissions, mounts),
   );
 }
 
@@ -112,20 +128,30 @@ function describeResult(result: QueryState<Finding>): {
   return needsAttention ? { style: 'late', state: 'Attention', summary } : { style: 'ok', state: 'OK', summary };
 }
 
-function CheckRow({ check: { title, href, run } }: { readonly check: Check }): JSX.Element | null {
+interface CheckRowProps {
+  readonly check: Check;
+  readonly isBrief?: boolean;
+}
+
+function CheckRow({ check: { title, href, run }, isBrief = false }: CheckRowProps): JSX.Element | null {
   const session = useSession();
   const [result] = useQuery(title, (signal) =>
     run((path, options) => session.request(path, { ...options, signal }), Date.now(), session),
   );
   if (result.kind === 'failed' && result.error.status === 403) return null;
   const { style, state, summary } = describeResult(result);
-  const details = result.kind === 'loaded' ? (result.value.details ?? []) : [];
+  if (isBrief && style !== 'late' && result.kind !== 'failed') return null;
+  const details = result.kind === 'loaded' && !isBrief ? (result.value.details ?? []) : [];
   return (
     <li class={style}>
       <span class="state">{state}</span>
       <div>
         <p class="title">
-          {result.kind === 'loaded' ? <a href={href}>{title}</a> : <span>{title}</span>}
+          {result.kind === 'loaded' ? (
+            <a href={isBrief ? buildLink('overview') : href}>{title}</a>
+          ) : (
+            <span>{title}</span>
+          )}
           <span class={style === 'late' ? undefined : 'muted'}>{summary}</span>
         </p>
         {details.slice(0, detailsMax).map((detail) => (

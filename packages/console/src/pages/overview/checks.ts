@@ -1,4 +1,4 @@
-// The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
+// The checks on the overview page. Each needs its own permissions, so they succeed or fail independently.
 import { readValidityMs } from '../../api/certificate-validity.ts';
 import { readRotation } from '../../api/issuers.ts';
 import { asNumber, asObjectArray, asString } from '../../api/fields.ts';

@@ -1,0 +1,77 @@
+// Calls the routes under `sys/services` and `sys/hosts`. Responses are not validated, because the server builds them from the same types.
+import type {
+  EnrolledHost,
+  HostList,
+  Service,
+  ServiceCheck,
+  ServiceCheckStep,
+  ServiceList,
+  ServicePlace,
+  ServiceStatus,
+  ServiceSummary,
+} from '@lockstep/contract/service-reports';
+import { asStringArray } from './fields.ts';
+import { ApiError, type Requester } from './request.ts';
+
+export type ListedService = ServiceSummary & { readonly name: string };
+
+/** The largest page that the server returns. */
+const hostsPerRequestMax = 250;
+
+/** Lists the services that the token may read, by name. Returns undefined if it may not, or if the node has no such route. */
+export async function listServices(
+  request: Requester,
+  signal: AbortSignal,
+): Promise<readonly ListedService[] | undefined> {
+  try {
+    const { data } = await request('sys/services', { query: { list: 'true' }, signal });
+    const { keys, key_info: summaries } = data as ServiceList;
+    return keys.flatMap((name) => (summaries[name] === undefined ? [] : [{ ...summaries[name], name }]));
+  } catch (error) {
+    if (!(error instanceof ApiError) || ![403, 404].includes(error.status)) throw error;
+    // As in Vault, an empty list is a 404 without a message.
+    return asStringArray(error.body['errors']).length === 0 ? [] : undefined;
+  }
+}
+
+export async function readService(request: Requester, name: string, signal: AbortSignal): Promise<Service> {
+  return (await request(getServicePath(name), { signal })).data as Service;
+}
+
+/** Runs the steps of the given kinds, or else all. */
+export async function checkService(
+  request: Requester,
+  name: string,
+  signal: AbortSignal,
+  kinds?: readonly ServiceCheckStep['kind'][],
+): Promise<ServiceCheck> {
+  return (await request(`${getServicePath(name)}/check`, { query: { kinds: kinds?.join() }, signal }))
+    .data as ServiceCheck;
+}
+
+export async function readServiceStatus(request: Requester, name: string, signal: AbortSignal): Promise<ServiceStatus> {
+  return (await request(`${getServicePath(name)}/status`, { signal })).data as ServiceStatus;
+}
+
+function getServicePath(name: string): string {
+  return `sys/services/${encodeURIComponent(name)}`;
+}
+
+export async function listHosts(request: Requester, signal: AbortSignal): Promise<readonly EnrolledHost[]> {
+  const all: EnrolledHost[] = [];
+  let after: string | undefined;
+  while (after !== '') {
+    const page = (await request('sys/hosts', { query: { after, limit: hostsPerRequestMax }, signal })).data as HostList;
+    all.push(...page.hosts);
+    after = page.next;
+  }
+  return all;
+}
+
+/** Describes where a service runs, such as `Kubernetes` and `shop/orders`. */
+export function describePlace(place: ServicePlace): { readonly kind: string; readonly name: string } {
+  if ('hosts' in place) return { kind: 'Host group', name: place.hosts };
+  if ('kubernetes' in place) return { kind: 'Kubernetes', name: place.kubernetes };
+  const { repository, branch } = 'github' in place ? place.github : place.gitlab;
+  return { kind: 'github' in place ? 'GitHub' : 'GitLab', name: `${repository}@${branch}` };
+}

@@ -1,0 +1,108 @@
+import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
+import type { JSX } from 'preact';
+import { formatCommand } from '../../api/command-line.ts';
+import { listHosts } from '../../api/services.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { QueryResult } from '../../components/query-result.tsx';
+import { RelativeTime } from '../../components/time.tsx';
+import { Disclosure } from '../../forms/generated-form.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { buildLink } from '../../router.ts';
+import { Snippet } from './delivery.tsx';
+
+const columns: Columns<EnrolledHost> = {
+  Host: ({ name, state }) => (
+    <>
+      <code>{name}</code>{' '}
+      {state === 'enrolled' ? null : <small class={state === 'invited' ? undefined : 'gone'}>{state}</small>}
+    </>
+  ),
+  Group: ({ group }) => group,
+  Services: ({ services }) => <HostServices reports={services} />,
+  Agent: ({ agent_version: version }) => version,
+  'Last contact': ({ last_contact_time: time }) => <LastContact time={time} isExpected />,
+};
+
+export function HostsPage(): JSX.Element {
+  const { request, namespace } = useSession();
+  const [query] = useQuery('hosts', (signal) => listHosts(request, signal));
+  return (
+    <>
+      <h1>Hosts</h1>
+      <QueryResult query={query} resource="the hosts">
+        {(items) => (
+          <>
+            <PagedTable
+              title="In this namespace"
+              empty="No host has been invited."
+              source={{ items, total: items.length }}
+              columns={columns}
+            />
+            <Snippet
+              title="To add a host, invite it, and give the token to lockstep agent enroll on the host"
+              name="the invite command"
+              text={formatCommand('host invite', namespace, ['-group', 'GROUP', 'NAME'])}
+            />
+          </>
+        )}
+      </QueryResult>
+    </>
+  );
+}
+
+/** A host can have 256 services. */
+const visibleServicesMax = 5;
+
+function HostServices({ reports }: { readonly reports: readonly HostServiceReport[] }): JSX.Element {
+  const rows = reports
+    .toSorted((a, b) => Number(a.ready) - Number(b.ready))
+    .map((report) => (
+      <div key={report.name}>
+        <a class="mono" href={buildLink('services', [report.name])}>
+          {report.name}
+        </a>{' '}
+        <AgentState report={report} />
+      </div>
+    ));
+  const others = rows.slice(visibleServicesMax);
+  return (
+    <>
+      {rows.slice(0, visibleServicesMax)}
+      {others.length === 0 ? null : <Disclosure title={`${others.length} more`} render={() => others} />}
+    </>
+  );
+}
+
+/** The recorded contact of a running agent is at most 20 minutes old. */
+const silenceMs = 30 * 60_000;
+
+/** Shows the time of the last contact. `isExpected` is true for a host, whose agent reports regularly. */
+export function LastContact(props: { readonly time: string | null; readonly isExpected: boolean }): JSX.Element {
+  const { time, isExpected } = props;
+  if (time === null) return <>never</>;
+  return (
+    <>
+      <RelativeTime time={time} />
+      {isExpected && Date.now() - Date.parse(time) > silenceMs ? <p class="muted caution">report overdue</p> : null}
+    </>
+  );
+}
+
+interface AgentStateProps {
+  readonly report: HostServiceReport;
+  /** The current version of the service's definition, if it is known. */
+  readonly version?: number;
+}
+
+/** Shows what a host's agent last reported about one service. */
+export function AgentState({ report, version = report.version }: AgentStateProps): JSX.Element {
+  const isOutdated = report.version !== 0 && report.version < version;
+  return (
+    <>
+      <small class={report.ready ? undefined : 'gone'}>{report.ready ? 'ready' : 'not ready'}</small>
+      {isOutdated ? <small class="caution">, has version {report.version}</small> : null}
+      {report.error === '' ? null : <p class="muted">{report.error}</p>}
+    </>
+  );
+}

@@ -1,0 +1,174 @@
+import type { Service, ServiceCheck, ServiceFile } from '@lockstep/contract/service-reports';
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { asObject, asString, isJsonObject } from '../../api/fields.ts';
+import { checkService, describePlace, readService, readServiceStatus } from '../../api/services.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { RelativeTime } from '../../components/time.tsx';
+import { PrincipalLink } from '../../reports/links.tsx';
+import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
+import { buildLink } from '../../router.ts';
+import { CheckResult, ResultLabel } from './check.tsx';
+import { DeliveryLines } from './delivery.tsx';
+import { Credentials, Denials, Instances } from './status.tsx';
+
+const recheckIntervalMs = 5_000;
+
+/** Page that shows whether a service gets what it needs, where it runs, and how to deliver its secrets. */
+export function ServicePage({ name }: { readonly name: string }): JSX.Element {
+  const { request } = useSession();
+  const [service, refresh] = useQuery(name, (signal) => readService(request, name, signal));
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Services', href: buildLink('services') }]} current={name} />
+      <QueryResult query={service} resource="this service">
+        {(value) => <ServiceDetails service={value} onRefresh={refresh} />}
+      </QueryResult>
+    </>
+  );
+}
+
+function ServiceDetails(props: { readonly service: Service; readonly onRefresh: () => void }): JSX.Element {
+  const { service } = props;
+  const { name } = service;
+  const { request } = useSession();
+  const [check, refreshCheck] = useQuery(name, async (signal) => ({
+    ...(await checkService(request, name, signal)),
+    checkedMs: Date.now(),
+  }));
+  const [status, refreshStatus] = useQuery(name, (signal) => readServiceStatus(request, name, signal));
+  const refresh = (): void => (props.onRefresh(), refreshCheck(), refreshStatus());
+  // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still missing.
+  const [hasRepaired, setRepaired] = useState(false);
+  useEffect(() => {
+    if (!hasRepaired || check.kind !== 'loaded' || check.value.ok) return undefined;
+    if (check.value.steps.some((step) => step.missing_secret !== undefined)) return undefined;
+    const timer = setTimeout(refresh, recheckIntervalMs);
+    return () => clearTimeout(timer);
+  }, [hasRepaired, check]);
+  return (
+    <>
+      <header class="title">
+        <h1 class="mono">{name}</h1>
+        <span class="buttons">
+          {check.kind === 'loaded' ? (
+            <small>Checked at {new Date(check.value.checkedMs).toLocaleTimeString()}</small>
+          ) : null}
+          <button type="button" class="quiet" onClick={refresh}>
+            Check again
+          </button>
+        </span>
+      </header>
+      <Summary service={service} />
+      <QueryResult query={check} resource="the check">
+        {(value) => <CheckResult check={value} onChange={() => (setRepaired(true), refresh())} />}
+      </QueryResult>
+      <QueryResult query={status} resource="the status">
+        {(value) => <Denials status={value} />}
+      </QueryResult>
+      <Secrets service={service} check={check.kind === 'loaded' ? check.value : undefined} />
+      {status.kind === 'loaded' ? <Instances service={service} status={status.value} /> : null}
+      {status.kind === 'loaded' ? <Credentials service={service} status={status.value} /> : null}
+      <DeliveryLines service={service} />
+    </>
+  );
+}
+
+function Summary({ service }: { readonly service: Service }): JSX.Element {
+  const { owner, runs_on: runsOn, version, updated_time: updatedTime, peers = [] } = service;
+  const place = describePlace(runsOn);
+  return (
+    <p class="notes">
+      <span>
+        Owner{' '}
+        <b>
+          <PrincipalLink path={`identity/group/name/${owner}`} name={owner} />
+        </b>
+      </span>
+      <span>
+        {place.kind} <b>{place.name}</b>
+      </span>
+      {peers.length === 0 ? null : (
+        <span>
+          Peers{' '}
+          {peers.map((peer, index) => (
+            <span key={peer}>
+              {index === 0 ? '' : ', '}
+              <a href={buildLink('services', [peer])}>{peer}</a>
+            </span>
+          ))}
+        </span>
+      )}
+      <span>
+        Version <b>{version}</b>, changed <RelativeTime time={updatedTime} />
+      </span>
+    </p>
+  );
+}
+
+interface Mapping {
+  /** The path as the definition has it. */
+  readonly path: string;
+  /** Empty for all fields. */
+  readonly field: string;
+  readonly kind: 'Variable' | 'Variables' | 'File';
+  readonly name: string;
+}
+
+function listMappings({ env = {}, files = {} }: Service): readonly Mapping[] {
+  const variables = Object.entries(env).map(([name, source]): Mapping => {
+    const [path = '', field = ''] = source.split('#');
+    return field === ''
+      ? { path, field, kind: 'Variables', name: `${name}_*` }
+      : { path, field, kind: 'Variable', name };
+  });
+  const fileMappings = Object.entries(files).flatMap(([name, file]) =>
+    listSources(file).map((path): Mapping => ({ path, field: asString(file['field']), kind: 'File', name })),
+  );
+  return [...variables, ...fileMappings];
+}
+
+function listSources(file: ServiceFile): readonly string[] {
+  const sources = file['from'] === undefined ? Object.values(asObject(file['sources'])) : [file];
+  return [...new Set(sources.map((source) => asString(isJsonObject(source) ? source['from'] : source)))];
+}
+
+function Secrets(props: { readonly service: Service; readonly check: ServiceCheck | undefined }): JSX.Element {
+  const items = listMappings(props.service);
+  const columns: Columns<Mapping> = {
+    Source: (mapping) => <SourceLink {...mapping} />,
+    'Delivered as': ({ kind, name }) => (
+      <>
+        <small>{kind}</small> <code>{name}</code>
+      </>
+    ),
+    Result: ({ path }) => {
+      const results = props.check?.steps.filter(({ subject }) => subject === path).map(({ result }) => result) ?? [];
+      const worst = (['failed', 'warning', 'ok'] as const).find((result) => results.includes(result));
+      return worst === undefined ? null : <ResultLabel result={worst} />;
+    },
+  };
+  return (
+    <PagedTable
+      title="Secrets"
+      empty="The service needs no secret."
+      source={{ items, total: items.length }}
+      columns={columns}
+    />
+  );
+}
+
+/** Links to a KV secret or folder in a mount that the token can use. */
+function SourceLink({ path, field }: Mapping): JSX.Element {
+  const mount = useSession().mounts.find((item) => item.type.startsWith('kv') && path.startsWith(`${item.path}/`));
+  const parts = mount === undefined ? undefined : [mount.path, ...path.slice(mount.path.length + 1).split('/')];
+  return (
+    <code>
+      {parts === undefined ? path : <a href={buildLink('secrets', parts)}>{path}</a>}
+      {field === '' ? '' : `#${field}`}
+    </code>
+  );
+}

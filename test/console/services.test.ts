@@ -1,0 +1,203 @@
+// Uses the pages of services and hosts in a real browser, with a real agent. The later tests change what the earlier ones read.
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
+import { runWithClusterFile } from './apply-cluster-file.ts';
+import { findChromium, logIn, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
+import { owner, seedServices, startHost } from './seed-services.ts';
+
+const executable = findChromium();
+const job = { github: { repository: 'example/shop', branch: 'main' } };
+let node: TestNode;
+let browser: Browser;
+let host: HostMachine;
+
+const write = (path: string, body: JsonFields = {}) => node.data('POST', path, body);
+const readSecret = async (path: string) => (await node.data('GET', `secret/data/${path}`))['data'];
+
+beforeAll(async () => {
+  if (executable === undefined) return;
+  [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
+  await prepareForServices(node);
+  await write('sys/auth/userpass', { type: 'userpass' });
+  await seedServices(node);
+  host = await startHost(node, 'web-1');
+});
+afterAll(async () => {
+  await browser?.close();
+  await host?.[Symbol.asyncDispose]();
+  await node?.close();
+});
+
+function browserTest(name: string, test: (page: Page) => Promise<void>): void {
+  it(name, async (context) => {
+    if (executable === undefined) context.skip('chromium is not installed');
+    const { page, errors } = await openSeparateConsolePage(browser, node.http);
+    context.onTestFinished(() => page.context().close());
+    await test(page);
+    expect(errors).toEqual([]);
+  });
+}
+
+const open = (page: Page, hash: string) => page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
+const follow = (within: Page | Locator, name: string) => within.getByRole('link', { name, exact: true }).click();
+const press = (within: Page | Locator, name: string) => within.getByRole('button', { name, exact: true }).click();
+const getRegion = (page: Page, name: string): Locator => page.getByRole('region', { name, exact: true });
+const waitForRow = (within: Page | Locator, name: RegExp) => within.getByRole('row', { name }).first().waitFor();
+const waitForTitle = (page: Page, name: string) => page.getByRole('heading', { level: 1, name }).waitFor();
+
+async function logInAsOwner(page: Page): Promise<void> {
+  await logInWithPassword(page, owner.username, owner.password);
+  await getRegion(page, 'My services').waitFor();
+}
+
+async function copy(page: Page, name: string): Promise<string> {
+  await press(page, `Copy ${name}`);
+  await page.getByRole('button', { name: `Copied ${name}`, exact: true }).waitFor();
+  return await page.evaluate('navigator.clipboard.readText()');
+}
+
+describe('an operator', () => {
+  browserTest('starts with every service and what needs attention', async (page) => {
+    await logIn(page, node.rootToken);
+    await waitForRow(page, /^billing-invoices billing Kubernetes billing\/invoices/);
+    await waitForRow(page, /^shop-web shop Host group web OK$/);
+    const attention = page.getByRole('list', { name: 'Needs attention' });
+    await attention.getByText('None from the current nodes').waitFor();
+    expect(await attention.innerText()).not.toContain('Nodes');
+    await follow(attention, 'Last snapshot');
+    await page.getByText('1 of 1 node healthy').waitFor();
+  });
+
+  browserTest("sees each host's services, version and last contact", async (page) => {
+    await invite(node, 'web', 'web-2');
+    await logIn(page, node.rootToken);
+    await follow(page, 'Hosts');
+    await waitForRow(page, /^web-1 web shop-orders not ready .*shop\/stripe.* shop-web ready 9\.9\.9 .* ago$/);
+    await waitForRow(page, /^web-2 invited web never$/);
+    await follow(page, 'shop-web');
+    await waitForRow(getRegion(page, 'Hosts'), /^web-1 ready secret\/shop\/orders/);
+  });
+
+  browserTest('learns that a policy or role belongs to a service', async (page) => {
+    await logIn(page, node.rootToken);
+    for (const hash of ['#/access/policy/service%2Fshop-web', '#/access/method/spiffe/role/service-shop-web']) {
+      await open(page, hash);
+      await follow(page.getByRole('note'), 'shop-web');
+      await getRegion(page, 'Check').waitFor();
+    }
+  });
+
+  browserTest('can apply the example of an empty list', async (page) => {
+    await write('sys/namespaces/staging');
+    await prepareForServices(node, 'staging/');
+    await page.goto(`${node.http}/ui/?namespace=staging`);
+    await logIn(page, node.rootToken);
+    expect(await copy(page, 'the apply command')).toBe('lockstep apply -namespace=staging -f services.yaml');
+    const file = await copy(page, 'the example file');
+    expect(await runWithClusterFile(node, ['apply', '-namespace=staging'], file)).toBe('ok');
+    await open(page, '#/services/shop-orders');
+    expect(await copy(page, 'the run command')).toBe('lockstep run -namespace=staging -service shop-orders -- COMMAND');
+  });
+
+  browserTest('starts on the overview if the node has no service routes', async (page) => {
+    const json = { errors: ['unsupported path: sys/services'] };
+    await page.route('**/v1/sys/services?*', (route) => route.fulfill({ status: 404, json }));
+    await logIn(page, node.rootToken);
+    await waitForTitle(page, 'Overview');
+    await follow(page, 'Services');
+    await page.getByText('Services are not available').waitFor();
+  });
+});
+
+describe("a developer with only her team's policy", () => {
+  browserTest('finds her service, sees why it was denied, and adds the missing secret', async (page) => {
+    await logInAsOwner(page);
+    const mine = getRegion(page, 'My services');
+    await waitForRow(mine, /^shop-orders .* Failed secret\/shop\/stripe: the secret does not exist$/);
+    expect(await page.locator('main').getByRole('link').allInnerTexts()).toEqual([
+      'shop-deploy',
+      'shop-orders',
+      'shop-web',
+    ]);
+    await follow(mine, 'shop-orders');
+    const verdict = getRegion(page, 'Check').getByRole('status');
+    expect(await verdict.innerText()).toContain('secret/shop/stripe: the secret does not exist');
+    await waitForRow(getRegion(page, 'Recent denials'), /read secret\/shop\/stripe on web-1 the secret does not exist/);
+    await waitForRow(getRegion(page, 'Secrets'), /^secret\/shop\/stripe ?#key Variable STRIPE_KEY Failed$/);
+    await waitForRow(getRegion(page, 'Hosts'), /^web-1 not ready/);
+
+    await press(verdict, 'Add the secret: secret/shop/stripe');
+    await page.getByLabel('Value of key').and(page.locator(':focus')).waitFor();
+    await press(page, 'Save');
+    await page.getByRole('alert').getByText('Enter a value for "key"').waitFor();
+    await page.getByLabel('Value of key').fill('made-up-stripe');
+    await press(page, 'Save');
+    await verdict.getByText('The check found nothing missing').waitFor();
+    await waitForRow(getRegion(page, 'Hosts'), /^web-1 ready/);
+    expect(host.read('run/shop-orders/env')).toMatch(/STRIPE_KEY=.?made-up-stripe/);
+    expect(await getRegion(page, 'Credentials').innerText()).toContain('1 token and 0 leases');
+    expect(await copy(page, "the agent's line")).toBe('services: [shop-orders]');
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
+
+  browserTest('adds a field without losing others, and replaces a deleted secret', async (page) => {
+    for (const name of ['mail', 'gone']) await write(`secret/data/shop/${name}`, { data: { user: 'shop', port: 25 } });
+    await node.call('DELETE', 'secret/data/shop/gone');
+    const env = { MAIL_PASSWORD: 'secret/shop/mail#password', GONE: 'secret/shop/gone' };
+    await write('sys/services/shop-mail', { owner: 'shop', runs_on: job, env });
+    await logInAsOwner(page);
+    await follow(page, 'shop-mail');
+    await press(page, 'Add the field: secret/shop/mail');
+    await page.getByLabel('Value of password').fill('made-up');
+    await write('secret/data/shop/mail', { data: { user: 'changed', port: 25 } });
+    await press(page, 'Save');
+    await waitForRow(getRegion(page, 'Secrets'), /MAIL_PASSWORD OK$/);
+    expect(await readSecret('shop/mail')).toEqual({ user: 'changed', port: 25, password: 'made-up' });
+    await press(page, 'Add the secret: secret/shop/gone');
+    await page.getByLabel('Field', { exact: true }).fill('token');
+    await page.getByLabel('Value of token').fill('made-up');
+    await press(page, 'Save');
+    await page.getByText('The check found nothing missing').waitFor();
+    expect(await readSecret('shop/gone')).toEqual({ token: 'made-up' });
+    expect(await copy(page, "the job's lines")).toMatch(/id-token: write.*run: lockstep run -service shop-mail --/s);
+  });
+
+  browserTest('does not replace a field that someone has added meanwhile, also in a narrow window', async (page) => {
+    await write('sys/services/shop-race', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/race#key' } });
+    await page.setViewportSize({ width: 360, height: 700 });
+    await logInAsOwner(page);
+    await follow(page, 'shop-race');
+    await getRegion(page, 'Credentials').waitFor();
+    await getRegion(page, 'Check').getByRole('button').click();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+    await page.getByLabel('Value of key').fill('mine');
+    await write('secret/data/shop/race', { data: { key: 'theirs' } });
+    await press(page, 'Save');
+    await page.getByRole('alert').getByText('already has the field "key"').waitFor();
+    expect(await readSecret('shop/race')).toEqual({ key: 'theirs' });
+  });
+});
+
+browserTest("lists a developer's services before 1,000 others, and checks only the visible ones", async (page) => {
+  for (let id = 0; id < 1_000; id += 1) await write(`sys/services/app-${id}`, { owner: 'billing', runs_on: job });
+  await write('sys/policies/acl/viewer', { policy: 'path "sys/services/*" { capabilities = ["read"] }' });
+  await write(`auth/userpass/users/${owner.username}`, { token_policies: 'viewer' });
+  const checked = new Set<string>();
+  page.on('request', (request) => request.url().includes('/check') && checked.add(request.url()));
+  await logInAsOwner(page);
+  expect(await page.getByRole('heading', { level: 2 }).allInnerTexts()).toEqual([
+    'My services 5',
+    'Other services 1,001',
+  ]);
+  const others = getRegion(page, 'Other services');
+  await others.getByRole('searchbox').fill('app-999');
+  await waitForRow(others, /^app-999 .* OK$/);
+  expect(checked.size).toBeLessThanOrEqual(16);
+  await others.getByRole('searchbox').fill('kubernetes');
+  await follow(others, 'billing-invoices');
+  await waitForRow(getRegion(page, 'Secrets'), /^secret\/invoices\/smtp File smtp\.json OK$/);
+  expect(await copy(page, 'the volume')).toContain('volumeAttributes: { service: billing-invoices }');
+});
