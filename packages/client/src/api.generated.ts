@@ -3173,7 +3173,7 @@ export interface EnrolledHost {
   readonly name: string;
   readonly group: string;
   readonly entity_id: string;
-  /** invited, enrolled, contained or revoked. */
+  /** invited, enrolled, contained, revoked or disabled. */
   readonly state: string;
   readonly agent_version: string;
   /** In RFC 3339 format, and exact to 15 minutes. */

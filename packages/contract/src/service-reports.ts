@@ -173,8 +173,8 @@ export type EnrolledHost = {
   readonly name: string;
   readonly group: string;
   readonly entity_id: string;
-  /** A `revoked` host has lost its secret ID. It must be removed and invited again. */
-  readonly state: 'invited' | 'enrolled' | 'contained' | 'revoked';
+  /** A `revoked` host has lost its secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. */
+  readonly state: 'invited' | 'enrolled' | 'contained' | 'revoked' | 'disabled';
   readonly agent_version: string;
   /** Exact to 15 minutes. */
   readonly last_contact_time: string | null;

@@ -34,13 +34,8 @@ const tokenDefaults = {
 const defaults: { readonly [Kind in DerivedObject['kind']]: JsonObject } = {
   policy: {},
   'pki-role': {},
-  approle: {
-    ...tokenDefaults,
-    bind_secret_id: true,
-    secret_id_bound_cidrs: [],
-    secret_id_num_uses: 0,
-    secret_id_ttl: 0,
-  },
+  // Each other field can only restrict a host's login. Any team of the group writes this role, and must not lift that.
+  approle: { bind_secret_id: true },
   'kubernetes-role': {
     ...tokenDefaults,
     bound_service_account_namespace_selector: '',
@@ -62,7 +57,7 @@ const defaults: { readonly [Kind in DerivedObject['kind']]: JsonObject } = {
   'spiffe-role': { use_jti_claim: false, dns_names: [], allowed_workloads: [] },
 };
 
-/** Returns the body of a write that creates the object, or undoes any edit of it. */
+/** Returns the body of a write that creates the object, or undoes an edit of it. */
 export const getCompleteData = ({ kind, data }: Pick<DerivedObject, 'kind' | 'data'>): JsonObject => ({
   ...defaults[kind],
   ...data,

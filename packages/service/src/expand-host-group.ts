@@ -45,17 +45,28 @@ export function expandHostGroup(
     token_type: 'service',
     alias_from_metadata: 'host',
   };
-  const objects: readonly DerivedObject[] = [
+  if (services.length > 0 && findSpiffeSettings(environment) === undefined) refuse(missingSpiffeRule);
+  return [
     deriveHostGroupPolicy(group, services),
     { kind: 'approle', path: `${appRoleMount}role/${name}`, data: login, keyPath },
+    ...deriveHostGroupSpiffeRole(group, services, environment),
   ];
-  if (services.length === 0) return objects;
+}
+
+/** Returns the SPIFFE role of a host group, unless it has no services or the namespace has no SPIFFE mount. */
+export function deriveHostGroupSpiffeRole(
+  group: string,
+  services: readonly HostedService[],
+  environment: ServiceEnvironment,
+): readonly DerivedObject[] {
+  const spiffe = findSpiffeSettings(environment);
+  if (services.length === 0 || spiffe === undefined) return [];
   const data = {
     template: getServiceIdPath('{{workload.name}}'),
     allowed_workloads: services.map((service) => service.name).sort(),
-    ...(findSpiffeSettings(environment) ?? refuse(missingSpiffeRule)).lifetimes,
+    ...spiffe.lifetimes,
   };
-  return [...objects, { kind: 'spiffe-role', path: `${spiffeMount}role/${name}`, data, keyPath }];
+  return [{ kind: 'spiffe-role', path: `${spiffeMount}role/${getHostGroupRoleName(group)}`, data, keyPath }];
 }
 
 /** Returns the policy of a host group. It allows no secret to be read. */
@@ -63,10 +74,14 @@ export function deriveHostGroupPolicy(group: string, services: readonly HostedSe
   const name = getHostGroupRoleName(group);
   const sorted = services.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   let bytes = 0;
-  const optional = new Set([
-    ...sorted.flatMap(({ pkiMounts }) => pkiMounts.map(formatPkiReportRule)),
-    ...sorted.flatMap(({ watched }) => watched.map((path) => formatEventRules(path))),
-  ]);
+  // Each service's first rule precedes any second one, so that one team cannot use up the room of the others.
+  const ranked = sorted.flatMap(({ pkiMounts, watched }) =>
+    [...pkiMounts.map(formatPkiReportRule), ...watched.map((path) => formatEventRules(path))].map((rules, rank) => ({
+      rules,
+      rank,
+    })),
+  );
+  const optional = new Set(ranked.sort((a, b) => a.rank - b.rank).map(({ rules }) => rules));
   const policy = [
     `# Derived from the services of the host group ${group}. Change their definitions instead of this policy.\n`,
     formatRule('sys/hosts/self', ['read', 'update']),

@@ -181,6 +181,17 @@ describe('a host group', () => {
       expect(services.filter(({ name }) => acl.allowsEvent(`sys/services/${name}`, 'service/write'))).toHaveLength(256);
     },
   );
+
+  test("keeps the events of a small service when other services fill the group's policy", () => {
+    const large = Array.from({ length: 255 }, (_, at) => ({
+      name: `a-${at}`,
+      watched: Array.from({ length: 64 }, (__, path) => ({ apiPath: `a/${at}/${path}`, isListable: false })),
+      pkiMounts: [],
+    }));
+    const small = { name: 'z', watched: [{ apiPath: 'z/key', isListable: false }], pkiMounts: [] };
+    const acl = toAcl(expandHostGroup('web', [...large, small], createEnvironment()));
+    expect(acl.allowsEvent('z/key', 'kv-v1/write')).toBe(true);
+  });
 });
 
 test.each([

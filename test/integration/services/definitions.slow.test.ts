@@ -141,8 +141,6 @@ describe('a repeated write', () => {
         policy: rule('*', 'read'),
         token_policies: ['admin'],
         token_period: 60,
-        token_bound_cidrs: ['127.0.0.0/8'],
-        secret_id_ttl: 60,
         groups_claim: 'groups',
         claim_mappings: { a: 'b' },
         bound_claims_type: 'glob',
@@ -150,7 +148,9 @@ describe('a repeated write', () => {
         dns_names: ['a.example.com'],
         allow_any_name: true,
       };
-      for (const one of objects) await admin.write(one, edits);
+      // A group's AppRole keeps restrictions.
+      const restricted = { ...edits, token_bound_cidrs: ['127.0.0.0/8'] };
+      for (const one of objects) await admin.write(one, one.startsWith('auth/approle/') ? edits : restricted);
       expect(await listDrift(admin)).toHaveLength(objects.length);
       expect(getAt(await team.write(path, definition), 'data')).toEqual(first);
       expect(await readAll()).toEqual(before);

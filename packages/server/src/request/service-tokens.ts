@@ -1,4 +1,5 @@
-// Refuses the credentials of a service that has since been deleted or has moved. See docs/design/services.md.
+// Restricts the logins of services, and refuses the credentials of one that has been deleted or has moved.
+// See docs/design/services.md.
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
@@ -29,14 +30,28 @@ export function hasRevokedSvid(
   return provenance.some(({ principal, timeMs }) => principal === id && timeMs <= revokedMs + host.time.offsetMs);
 }
 
+/**
+ * Keeps a service's login from using an alias that differs in case. A team chooses what its role accepts, and could otherwise
+ * obtain the entity of a protected branch `main` with a job of the branch `Main`.
+ */
+export function restrictServiceAlias(grant: LoginGrant): LoginGrant {
+  const { role = '', tokenSettings, alias } = grant;
+  if (alias === undefined || findServiceName(role, tokenSettings.policies) === undefined) return grant;
+  return { ...grant, alias: { ...alias, isCaseSensitive: true } };
+}
+
 function findRevokedMs(
   host: Reader,
   namespace: NamespaceId,
   role: string,
   policies: readonly string[],
 ): number | undefined {
+  const name = findServiceName(role, policies);
+  return name === undefined ? undefined : readRevokedMs(host.state(getNamespaceMounts(namespace).service), name);
+}
+
+function findServiceName(role: string, policies: readonly string[]): string | undefined {
   if (!role.startsWith(serviceRolePrefix)) return undefined;
   const name = role.slice(serviceRolePrefix.length);
-  if (!policies.includes(getServicePolicyName(name))) return undefined;
-  return readRevokedMs(host.state(getNamespaceMounts(namespace).service), name);
+  return policies.includes(getServicePolicyName(name)) ? name : undefined;
 }

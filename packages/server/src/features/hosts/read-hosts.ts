@@ -7,6 +7,7 @@ import {
   readHost,
   readHostReportJson,
 } from '@lockstep/auth/identity/hosts/records';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
 import { isRetirement } from '@lockstep/auth/token/containment/retirements';
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
@@ -89,6 +90,8 @@ function readHostState(host: Reader, scope: Scope, stored: StoredHost): Enrolled
   )
     return 'contained';
   if (!hasSecretId(host, scope, stored)) return 'revoked';
+  const identities = getScanState(host, scope.mounts.identity);
+  if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }
 

@@ -2,9 +2,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { HostIdentity } from '@lockstep/contract/service-reports';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { DerivedObject } from '@lockstep/service/derived-object';
 import type { ServiceEnvironment } from '@lockstep/service/environment';
-import { deriveHostGroupPolicy, expandHostGroup, type HostedService } from '@lockstep/service/expand-host-group';
+import {
+  deriveHostGroupPolicy,
+  deriveHostGroupSpiffeRole,
+  expandHostGroup,
+  type HostedService,
+} from '@lockstep/service/expand-host-group';
 import {
   getHostGroupRoleName,
   loginAudience,
@@ -48,18 +54,17 @@ export async function removeHostedService(requests: NestedRequests, name: string
   const group = findHostGroup(requests, name);
   const services = listHostedServices(requests, group).filter((one) => one.name !== service);
   if (services.length === 0 && !group.hasHosts) return await deleteHostGroup(requests, group);
-  const expanded = tryExpandHostGroup(name, services, await loadEnvironment(requests, []));
-  const objects = expanded instanceof LockstepError ? [deriveHostGroupPolicy(name, services)] : expanded;
-  const owned = objects.filter((object) => findOwned(requests, object, group.derived) !== undefined);
-  // Without an expansion, the roles stay as they are.
-  const kept =
-    expanded instanceof LockstepError
-      ? group.derived.filter(({ mount }) => mount !== requests.scope.mounts.policy)
-      : [];
+  const owned = [
+    deriveHostGroupPolicy(name, services),
+    ...deriveHostGroupSpiffeRole(name, services, await loadEnvironment(requests, [])),
+  ].filter((object) => findOwned(requests, object, group.derived) !== undefined);
+  // The AppRole does not depend on the services, and stays as it is.
+  const { byId } = readMountTable(requests.host.state(requests.scope.mounts.system));
+  const kept = group.derived.filter(({ mount }) => byId.get(mount)?.kind === 'approle');
   const changeable = group.derived.filter((reference) => !kept.includes(reference));
-  const derived = await reconcileObjects(requests, owned, changeable, (_, rule) => createGroupError(name, rule));
-  const names = services.map((one) => one.name);
-  record(requests, { type: 'hostGroupWritten', ...group, services: names, derived: [...derived, ...kept] });
+  const written = await reconcileObjects(requests, owned, changeable, (_, rule) => createGroupError(name, rule));
+  const derived = group.derived.filter((old) => [...kept, ...written].some(({ mount }) => mount === old.mount));
+  record(requests, { type: 'hostGroupWritten', ...group, services: services.map((one) => one.name), derived });
 }
 
 /** Like `expandHostGroup`, but returns its error. */

@@ -47,9 +47,10 @@ async function checkAuthMount(context: ServiceContext): Promise<Finding> {
 function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
   const invite = `lockstep host invite -group ${group} HOST, and then lockstep agent enroll on that host`;
   const naming = hosts.filter(({ report }) => report !== undefined);
-  const [contained = [], revoked = [], silent = [], working = []] = ['contained', 'revoked', 'silent', 'enrolled'].map(
-    (state) => naming.filter((host) => getCondition(host, call.now) === state),
-  );
+  const select = (condition: string): readonly GroupHost[] =>
+    naming.filter((host) => getCondition(host, call.now) === condition);
+  const [contained, revoked, disabled] = [select('contained'), select('revoked'), select('disabled')];
+  const [silent, working] = [select('silent'), select('enrolled')];
   const conclude = working.length === 0 ? fail : warn;
   if (contained.length > 0)
     return conclude(
@@ -58,6 +59,8 @@ function checkGroup({ service, call }: ServiceContext, group: string, hosts: rea
     );
   if (revoked.length > 0)
     return conclude(`the login was revoked: ${nameHosts(revoked)}`, `lockstep host remove HOST, then ${invite}`);
+  if (disabled.length > 0)
+    return conclude(`the entity is disabled: ${nameHosts(disabled)}`, 'an operator must enable it, or remove the host');
   if (silent.length > 0)
     return conclude(
       `no report for ${hostSilenceMs / 60_000} minutes: ${nameHosts(silent)}`,

@@ -113,7 +113,7 @@ function withRoleDrift(step: ServiceCheckStep, drift: readonly Drift[]): Service
   };
 }
 
-/** A missing peer does not stop the delivery. Only its existence is revealed, which creating that name would also show. */
+/** A missing peer does not stop the delivery. The step reveals that another team's service exists, and nothing else. */
 function checkPeers({ host, scope, service }: ServiceContext): readonly ServiceCheckStep[] {
   return (service.definition.peers ?? []).map((peer) => ({
     kind: 'peer',

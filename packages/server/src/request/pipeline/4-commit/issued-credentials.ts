@@ -31,6 +31,7 @@ import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
+import { restrictServiceAlias } from '../../service-tokens.ts';
 import { listPresentedLinks } from './presented-links.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
@@ -113,7 +114,8 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
 /** Adds the role and the inherited links to a grant. */
 function completeGrant(host: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
   const { role, user = '' } = getSubject();
-  return { ...grant, role: grant.role ?? role ?? user, provenance: listPresentedLinks(host, admitted, grant) };
+  const provenance = listPresentedLinks(host, admitted, grant);
+  return restrictServiceAlias({ ...grant, role: grant.role ?? role ?? user, provenance });
 }
 
 function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {

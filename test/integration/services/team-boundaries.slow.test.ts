@@ -1,0 +1,91 @@
+// A team or an inviter cannot misuse the entities and host groups that she shares with others.
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { enrollHost, readCheck } from './diagnosis.fixture.ts';
+import { createTeam, job, logInAsJob, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+let node: TestNode;
+let tenants = 0;
+
+beforeAll(async () => {
+  node = await startTestNode();
+});
+afterAll(() => node.close());
+
+const path = 'sys/services/shop-orders';
+const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
+const readEntityId = (session: Session) => session.read('data.entity_id', 'auth/token/lookup-self').then(String);
+
+async function createShop(): Promise<{ readonly admin: Session; readonly team: Session }> {
+  const admin = await new Session(node, node.rootToken).createTenant(`tenant-${++tenants}`);
+  await prepareNamespace(admin);
+  return { admin, team: await createTeam(admin, 'shop', manageServices) };
+}
+
+test('the branch "Main" does not obtain the entity of the branch "main"', async () => {
+  const { admin, team } = await createShop();
+  const logIn = async (branch: string): Promise<Session> => {
+    await team.write(path, { owner: 'shop', runs_on: { github: { repository: 'acme/shop', branch } } });
+    const ref = `refs/heads/${branch}`;
+    return await logInAsJob(admin, 'shop-orders', { repository: 'acme/shop', ref, sub: `repo:acme/shop:ref:${ref}` });
+  };
+  await admin.write(`identity/entity/id/${await readEntityId(await logIn('main'))}`, { policies: ['admin'] });
+  await expect(logIn('Main')).rejects.toThrow('permission denied');
+  await logIn('main');
+});
+
+test("neither a team nor an inviter lifts the restrictions of a group's AppRole", async () => {
+  const { admin, team } = await createShop();
+  const inviter = await admin.grant('inviter', rule('sys/hosts/groups/web/invite', 'update'));
+  const role = 'auth/approle/role/hosts-web';
+  const restrictions = {
+    secret_id_bound_cidrs: ['127.0.0.0/8'],
+    token_bound_cidrs: ['127.0.0.0/8'],
+    secret_id_ttl: 86_400,
+    token_explicit_max_ttl: 7_200,
+  };
+  await team.write(path, onHosts);
+  for (const change of [
+    () => team.write('sys/services/shop-cart', onHosts),
+    () => team.send('DELETE', 'sys/services/shop-cart'),
+    () => inviter.write('sys/hosts/groups/web/invite', { name: 'web-1' }),
+  ]) {
+    await admin.write(role, { ...restrictions, token_policies: ['edited'] });
+    await change();
+    expect(await admin.read('data', role)).toMatchObject(restrictions);
+  }
+  expect((await readCheck(team)).steps.filter(({ kind }) => kind === 'derived')).toMatchObject([{ result: 'ok' }]);
+});
+
+test("the hosts lose a service's SPIFFE ID also while their AppRole mount is elsewhere", async () => {
+  const { admin, team } = await createShop();
+  for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
+  await admin.write('sys/remount', { from: 'auth/approle', to: 'auth/machines' });
+  await team.write(path, { owner: 'shop', runs_on: job });
+  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-cart']);
+  expect(await admin.status('GET', 'auth/machines/role/hosts-web')).toBe(200);
+});
+
+test('a host whose entity is disabled does not count as working', async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, onHosts);
+  await admin.write(`identity/entity/id/${await readEntityId(await enrollHost(admin, 'web-1', [{}]))}`, {
+    disabled: true,
+  });
+  expect(await admin.read('data.hosts', 'sys/hosts')).toMatchObject([{ state: 'disabled' }]);
+  expect((await readCheck(team)).steps.filter(({ kind }) => kind === 'place')).toMatchObject([
+    { result: 'failed', message: 'the entity is disabled: web-1' },
+  ]);
+});
+
+test('a containment lists the services that its principal wrote', async () => {
+  const { admin, team } = await createShop();
+  const principal = await readEntityId(team);
+  await team.write(path, { owner: 'shop', runs_on: job });
+  await admin.write('sys/containment/contain', { principal });
+  await expect
+    .poll(async () => JSON.stringify(await admin.write('sys/containment/status', { principal })))
+    .toContain(path);
+});
