@@ -29,6 +29,16 @@ test("the README's first screen runs a service", async () => {
   await site.run('lockstep service delete shop-orders');
 });
 
+test("a member can patch, delete, undelete and list the team's secrets", async () => {
+  const output = await site.run(`
+    lockstep kv put secret/shop/old a=1
+    lockstep kv patch secret/shop/old b=2
+    lockstep kv delete secret/shop/old
+    lockstep kv undelete -versions=2 secret/shop/old
+    lockstep kv list secret/shop`);
+  expect(output).toMatch(/^old$/m);
+});
+
 describe('a CI job', () => {
   const readJob = (file: string) =>
     parseYaml(listBlocks(readGuide('ci')).find((block) => block.file === file)?.text ?? '');
