@@ -16,7 +16,7 @@ import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts'
 import type { ServiceSpec, Workload, WorkloadSpec } from '../workload/options.ts';
 import { startWorkload } from '../workload/workload.ts';
 import { callAgent, DirectoryLockedError, lockDirectory } from './control-socket.ts';
-import { HostLogin } from './host-login.ts';
+import { HostLogin, identifyEnrollment } from './host-login.ts';
 import { startHostReports } from './host-report.ts';
 import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
@@ -42,7 +42,8 @@ export async function startAgent(config: AgentConfig, environment: AgentEnvironm
   });
   try {
     const epochDirectories = [config.stateDirectory, ...(environment.epochDirectories ?? [])];
-    const context = openAgentContext({ ...environment, epochDirectories, refreshIntervalMs: config.refreshIntervalMs });
+    const [enrollment, { refreshIntervalMs }] = [await identifyEnrollment(config), config];
+    const context = openAgentContext({ ...environment, epochDirectories, enrollment, refreshIntervalMs });
     const closeMetrics = config.metrics && (await serveMetrics(config.metrics, getStatus));
     agent = new Agent(context, config, environment.version ?? 'unknown', async () => {
       closeMetrics?.();

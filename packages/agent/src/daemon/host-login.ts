@@ -16,6 +16,16 @@ interface HostState {
   readonly retired: readonly SavedToken[];
 }
 
+/**
+ * Returns a digest of an enrolled host's secret ID. Removing a host revokes its workloads' certificates, which an agent cannot see.
+ * A new secret ID is the only sign of that.
+ */
+export async function identifyEnrollment({ host, login }: AgentSettings): Promise<string | undefined> {
+  if (host === undefined || login.method !== 'approle' || login.secretId === undefined) return undefined;
+  // The next login reports a file that cannot be read.
+  return await Promise.resolve(login.secretId()).then(computeDigest, () => undefined);
+}
+
 /** The host's session. Its token survives a restart, with the leases that it owns, and without using a secret ID again. */
 export class HostLogin {
   readonly #context: AgentContext;

@@ -26,6 +26,8 @@ export interface AgentContextOptions {
   readonly hostName?: string;
   /** The directories that keep the cluster's newest epoch for the next start. */
   readonly epochDirectories?: readonly string[];
+  /** Identifies the host's enrollment, if it has one. A workload reuses no credential of another enrollment. */
+  readonly enrollment?: string | undefined;
 }
 
 /** What the workloads of one agent share: connections, subscriptions, trust bundles and batches of SVID requests. */

@@ -276,7 +276,8 @@ export function buildSvidLogin(host: Requester, spiffe: SpiffeSpec): LoginMethod
   return { method: 'jwt', mount, role, jwt };
 }
 
-function describeIdentity({ connection }: AgentContext, { spiffe, access }: WorkloadOptions, plan: LoginPlan): string {
+function describeIdentity(context: AgentContext, { spiffe, access }: WorkloadOptions, plan: LoginPlan): string {
+  const { connection, enrollment } = context;
   // JSON omits the functions that read credentials.
   const caller = plan.kind === 'own' ? plan.login : { hasToken: plan.kind === 'svid' };
   return computeDigest(
@@ -289,6 +290,7 @@ function describeIdentity({ connection }: AgentContext, { spiffe, access }: Work
       spiffe?.role,
       spiffe?.workload,
       spiffe?.login,
+      ...(enrollment === undefined ? [] : [enrollment]),
     ]),
   );
 }
