@@ -2,34 +2,53 @@ import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { requireAppliedOutcome } from '@lockstep/client/rotation/responses';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import type { ItemHealth } from '../workload/item-health.ts';
-import type { HostSession } from '../workload/options.ts';
-import { hostReportBurst, hostReportCheckIntervalMs, hostReportIntervalMs, reportedErrorLengthMax } from './limits.ts';
+import type { Requester } from '../workload/options.ts';
+import {
+  hostReportBurst,
+  hostReportCheckIntervalMs,
+  hostReportIntervalMs,
+  reportedErrorLengthMax,
+  urgentHostReportIntervalMs,
+} from './limits.ts';
 
 /** Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise at a fixed interval. */
-export function startHostReports(session: HostSession, health: ItemHealth, getReport: () => HostReport): RefreshLoop {
-  let sent = { json: '', atMs: 0 };
+export function startHostReports(session: Requester, health: ItemHealth, getReport: () => HostReport): RefreshLoop {
+  const send = createReportSender(session);
+  return health.startLoop("report the host's state", async (signal) => {
+    await send(getReport(), performance.now(), signal);
+    return hostReportCheckIntervalMs;
+  });
+}
+
+/** Returns a function that sends a report if one is due. `nowMs` is monotonic. Calls must not overlap. */
+export function createReportSender(
+  session: Requester,
+): (report: HostReport, nowMs: number, signal: AbortSignal) => Promise<void> {
+  let sent = { json: '', states: '', atMs: 0 };
   // The theoretical arrival time of the generic cell rate algorithm. A fleet with changing errors must not flood the log.
   let nextMs = 0;
-  return health.startLoop("report the host's state", async (signal) => {
-    const { services, ...rest } = getReport();
+  return async ({ services, ...rest }, nowMs, signal) => {
     const report = { ...rest, services: services.map((one) => ({ ...one, error: shortenError(one.error) })) };
     // Each denial has a new ID, which would make every retry a change.
     const json = JSON.stringify(report).replaceAll(/policy explain [\w-]+/g, '');
-    const nowMs = performance.now();
     const isAllowed = nextMs - nowMs <= (hostReportBurst - 1) * hostReportIntervalMs;
-    if (isAllowed && (json !== sent.json || nowMs - sent.atMs >= hostReportIntervalMs)) {
+    // One service's errors can use up the burst, which must not hide the failure or recovery of another.
+    const states = JSON.stringify(
+      services.map(({ name, version, ready, error }) => [name, version, ready, error === '']),
+    );
+    const isUrgent = states !== sent.states && nowMs - sent.atMs >= urgentHostReportIntervalMs;
+    if (isUrgent || (isAllowed && (json !== sent.json || nowMs - sent.atMs >= hostReportIntervalMs))) {
       const before = sent.json;
       // A failed request may have been stored.
-      sent = { json: '', atMs: 0 };
+      sent = { json: '', states: '', atMs: 0 };
       requireAppliedOutcome(
         await session.request('write', 'sys/hosts/self', report, { signal, idempotencyKeys: 'none' }),
       );
       // Only a change is charged, so that the burst becomes available again.
-      if (json !== before) nextMs = Math.max(nowMs, nextMs) + hostReportIntervalMs;
-      sent = { json, atMs: nowMs };
+      if (isAllowed && json !== before) nextMs = Math.max(nowMs, nextMs) + hostReportIntervalMs;
+      sent = { json, states, atMs: nowMs };
     }
-    return hostReportCheckIntervalMs;
-  });
+  };
 }
 
 /** The server refuses a report that has a NUL character or half of a surrogate pair. */

@@ -12,6 +12,8 @@ export const metricsCacheMs = 1_000;
 export const hostReportIntervalMs: number = 5 * 60_000;
 /** Changed reports that are sent at once. Further ones wait for that interval. */
 export const hostReportBurst = 8;
+/** A further report waits only this long if a service's version or readiness has changed. The server accepts that rate. */
+export const urgentHostReportIntervalMs = 30_000;
 /** Interval between the checks whether that report has changed. */
 export const hostReportCheckIntervalMs = 1_000;
 /** Length of an error in a host's report. The server keeps no more. */

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { createReportSender } from './host-report.ts';
+import { hostReportBurst } from './limits.ts';
+
+it("reports a service's recovery within 30 seconds, while another service's error keeps changing", async () => {
+  const sent: { readonly second: number; readonly services: unknown }[] = [];
+  let second = 0;
+  const send = createReportSender({
+    request: async (_operation, _path, data) => {
+      sent.push({ second, services: data?.['services'] });
+      return { kind: 'applied', data: {}, address: '' };
+    },
+  });
+  const recovered = { name: 'orders', version: 1, ready: true, error: '' };
+  for (; second < 240; second++) {
+    const orders = second < 10 ? { ...recovered, ready: false, error: 'missing' } : recovered;
+    const noisy = { name: 'noisy', version: 1, ready: false, error: `attempt ${second}` };
+    await send({ agent_version: '1', services: [orders, noisy] }, second * 1_000, new AbortController().signal);
+  }
+  expect(sent).toHaveLength(hostReportBurst + 1);
+  expect(sent.at(-1)?.services).toContainEqual(recovered);
+  expect(sent.at(-1)?.second).toBeLessThanOrEqual(40);
+});
