@@ -35,6 +35,7 @@ describe('readAgentConfig', () => {
 
   it.each([
     ['', '1: login is required'],
+    ['services: [a]', '1: login is required; to write it, run lockstep agent enroll'],
     ['- hunter2', '1: the document must be a mapping'],
     [`${login}workloads:`, '2: workloads must be a mapping'],
     [`${login}${login}`, '2: invalid YAML (duplicate key)'],

@@ -86,6 +86,7 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
     root.get('metrics_address').optional,
     root.get('login'),
   ];
+  if (login.optional === undefined) login.fail('is required; to write it, run lockstep agent enroll');
   const host = root.get('host').optional?.asText();
   return {
     host,
