@@ -41,7 +41,10 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
       return 0;
     }
     if (!(error instanceof CliError || error instanceof ImportError)) throw error;
-    terminal.printError(`Error: ${error.message}\n${error.hint === undefined ? '' : `\n${error.hint}\n`}`);
+    // A message can quote a server, a secret's field names or another team's file.
+    const { replaceControlCharacters } = await import('./output.ts');
+    const hint = error.hint === undefined ? '' : `\n${error.hint}\n`;
+    terminal.printError(replaceControlCharacters(`Error: ${error.message}\n${hint}`));
     if (error instanceof CliError) return error.exitCode;
     return error.origin === 'local' ? localErrorExitCode : remoteErrorExitCode;
   }

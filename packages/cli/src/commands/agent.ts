@@ -13,7 +13,7 @@ import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import type { CommandContext } from '../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
-import { formatJson } from '../output.ts';
+import { formatJson, replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readVersion } from '../version.ts';
@@ -165,7 +165,7 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
   const unknown = names.find((name) => !status.workloads.some((workload) => workload.name === name));
   if (unknown !== undefined)
     throw createLocalError(`the agent has no workload or service "${unknown}"`, 'If it is new, reload the agent.');
-  terminal.print(format === 'json' ? formatJson(toJson(status)) : formatStatus(status));
+  terminal.print(format === 'json' ? formatJson(toJson(status)) : replaceControlCharacters(formatStatus(status)));
   return isAgentReady(status) ? 0 : remoteErrorExitCode;
 }
 

@@ -15,6 +15,7 @@ import { createApiClient, readClientCertificate } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
+import { replaceControlCharacters } from '../output.ts';
 import { createConnectionError } from '../request-failure.ts';
 import {
   addServiceHint,
@@ -109,7 +110,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
     throw createLocalError(`cannot log in as the service "${flags.service}": ${selected.missing}`);
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
-  const log = (message: string): void => terminal.printError(`lockstep: ${message}\n`);
+  const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
   const inherited = parseInheritance(terminal.environment, log);
   const environment = flags.keepToken === true ? inherited.environment : removeTokens(inherited.environment, variable);
   try {

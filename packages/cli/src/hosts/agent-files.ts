@@ -42,6 +42,11 @@ function planFiles(files: AgentFiles, credentials: HostCredentials): readonly Pl
   const document = parseDocument(before, { schema: 'failsafe' });
   if (document.contents !== null && !isMap(document.contents))
     throw createLocalError(`${configFile} is not a YAML mapping`, 'Correct or delete it. The token is still valid.');
+  if (document.has('login') && document.has('workloads') && !document.has('host'))
+    throw createLocalError(
+      `the workloads in ${configFile} use a login that enrolling would replace`,
+      'They would lose their access. To enroll anyway, remove login from the file. The token is still valid.',
+    );
   const [region, addresses] = regions[0] ?? [];
   const settings = {
     host: credentials.name,

@@ -103,6 +103,46 @@ describe('enrollment', () => {
     expect(await enroll(machine, '', `@${machine.folder}/token`)).toMatchObject({ code: 0 });
   });
 
+  test("does not replace a login with which the machine's workloads read their secrets", async () => {
+    const token = await invite('-group web legacy');
+    const machine = new HostMachine(node);
+    const workloads = 'workloads: { app: { files: { app.env: { from: secret/app, format: env } } } }\n';
+    const before = `login: { method: approle, role_id: by-hand }\n${workloads}`;
+    writeFileSync(machine.configFile, before);
+    expect(await enroll(machine, token)).toMatchObject({ code: 1, err: expect.stringContaining('remove login') });
+    expect(machine.read('agent.yaml')).toBe(before);
+    writeFileSync(machine.configFile, workloads);
+    expect(await enroll(machine, token)).toMatchObject({ code: 0 });
+    await run('host remove legacy');
+    expect(await enroll(machine, await invite('-group web legacy'))).toMatchObject({ code: 0 });
+  });
+
+  test("prints no escape sequence of a service's owner", async () => {
+    const template = '{{ ["\u001B[2J\u009B2J"] }}';
+    await node.data('POST', 'sys/services/escape', {
+      owner: 'shop',
+      runs_on: { hosts: 'web' },
+      files: { a: { from: 'secret/shop/orders', template } },
+    });
+    await using machine = new HostMachine(node);
+    await enroll(machine, await invite('-group web escape'), '-service=escape');
+    await machine.startAgent();
+    const readStatus = async () => (await run(`agent status -config=${machine.configFile}`)).out;
+    await expect.poll(readStatus).toContain('2J');
+    const file = join(machine.folder, 'cluster.yaml');
+    writeFileSync(file, 'services: { escape: { owner: shop, runs_on: { hosts: web } } }');
+    const plan = (await run(`plan -f ${file}`)).out;
+    await node.data('POST', 'secret/data/shop/escape', { data: { '\u009B2J': '' } });
+    const env = { KEY: 'secret/shop/escape#key' };
+    await node.data('POST', 'sys/services/escape-job', { owner: 'shop', runs_on: { hosts: 'web' }, env });
+    const failure = (await run('run -service escape-job -- true')).err;
+    const outputs = { status: await readStatus(), plan, failure };
+    for (const [name, text] of Object.entries(outputs)) {
+      expect.soft(text, name).toContain('2J');
+      expect.soft(text.replaceAll('\n', ''), name).not.toMatch(/\p{Cc}/u);
+    }
+  });
+
   test('creates the folder and the configuration of a new machine', async () => {
     const { folder } = new HostMachine(node);
     const configFile = join(folder, 'etc', 'agent.yaml');
