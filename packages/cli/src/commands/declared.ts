@@ -16,6 +16,7 @@ import { printPlan } from '../declarative/print-plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
+import { warnAboutMissingSecrets } from '../declarative/services/missing-secrets.ts';
 import { confirmServices, isServiceStep, reviewServices } from '../declarative/services/review-services.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../failure.ts';
@@ -68,6 +69,7 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
         await approvePlan(session, plan, options);
         const applied = await applyPlanSteps(session, steps);
         if (kept.some(({ grantsPolicies }) => grantsPolicies)) session.terminal.printError(keptAccessWarning);
+        await warnAboutMissingSecrets(session, applied);
         await verifyChanges(session, applied);
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [

@@ -91,6 +91,15 @@ describe('plan and apply', () => {
     expect(await harness.lockstep('drift --prune', example)).toEqual(unchanged);
   });
 
+  test('warns about a secret or field that an applied service lacks', async () => {
+    const { succeed } = await openNamespace();
+    expect((await succeed('apply', example)).err).not.toContain('Warning');
+    const env = { API: 'secret/shop/order', TOKEN: 'secret/shop/orders#token' };
+    const { err } = await succeed('apply', { services: { 'shop-orders': { ...orders, env } } });
+    expect(err).toMatch(/Warning: service "shop-orders" cannot get secret\/shop\/order: .*kv put/);
+    expect(err).toMatch(/Warning: service "shop-orders" cannot get secret\/shop\/orders: .*token/);
+  });
+
   test('predicts what the server derives for pods and CI jobs, and for a PKI mount without a CA', async () => {
     const { lockstep, succeed } = await openNamespace();
     const { pki: _, ...file } = withCertificate();
