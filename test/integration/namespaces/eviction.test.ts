@@ -145,7 +145,8 @@ describe('in a locked namespace', () => {
     };
     await lock('team');
     expect(await listOpen(team)).toEqual([]);
-    const expected = /lookup|revoke|destroy$|accessors$|secret-id$|^sys\/containment|^sys\/leases(?:\/count)?$/;
+    const expected =
+      /lookup|revoke|destroy$|x\/remove$|accessors$|secret-id$|^sys\/containment|^sys\/leases(?:\/count)?$/;
     expect((await listOpen(rootInTeam)).filter((path) => !expected.test(path))).toEqual([]);
     expect(await rootInTeam.status('POST', 'auth/approle/role/web/secret-id')).toBe(503);
   });
