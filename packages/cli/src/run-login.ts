@@ -63,13 +63,24 @@ export function listAgentAddresses({
 }
 
 /** Adds to a failure how to find its cause. */
-export function addServiceHint(error: unknown, { service }: LoginFlags, login: ServiceLogin): unknown {
+export function addServiceHint(
+  error: unknown,
+  { service }: LoginFlags,
+  login: ServiceLogin,
+  hasToken: boolean,
+): unknown {
   if (service === undefined || !(error instanceof CliError)) return error;
   const hints = [
     error.hint,
     login.kind === 'none' && login.missing !== undefined
       ? `The service's own login was not used: ${login.missing}.`
       : undefined,
+    login.kind === 'none' && !hasToken
+      ? 'This machine has no login. On a host, run lockstep agent enroll; on a workstation, run lockstep login.'
+      : undefined,
+    login.kind === 'none'
+      ? undefined
+      : `To see why a login or read was refused, run: lockstep service status ${service}`,
     `To find what the service "${service}" lacks, run: lockstep service check ${service}`,
   ];
   return new CliError(error.exitCode, error.message, hints.filter(Boolean).join('\n'));

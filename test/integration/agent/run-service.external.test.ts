@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { statSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
@@ -98,7 +98,7 @@ it("logs in from the declared branch in GitHub Actions, and not with the job's o
     error: expect.stringContaining('::add-mask::hunter2'),
   });
   expect(await runJob('other')).toEqual(
-    failure(2, /cannot log in at auth\/jwt\/login[^]*lockstep service check github/),
+    failure(2, /cannot log in at auth\/jwt\/login[^]*lockstep service status github[^]*lockstep service check github/),
   );
 });
 
@@ -121,6 +121,12 @@ it.each([
   ],
 ])('says what is missing for a login with %j', async (variables, reason) => {
   expect(await run('-service orders', 'echo started', variables).ended).toEqual(failure(1, reason));
+});
+
+it('names enroll on a machine that has neither a login nor a token', async () => {
+  expect(await run('-service orders', 'echo started', { LOCKSTEP_ADDR: 'https://127.0.0.1:1' }).ended).toEqual(
+    failure(2, /cannot connect[^]*lockstep agent enroll/),
+  );
 });
 
 it("logs in with a pod's projected token, and never sends the API server's", async (context) => {
@@ -241,9 +247,13 @@ it("gives a service's files to the user of its name only if that user has a grou
     ]);
 
   const agent = launch(`${lockstep} agent`);
-  const status = await runAgentCommand(host, 'status -wait=60s');
+  const status = await runAgentCommand(host, 'status -wait=60s own root 61001 absent');
   expect(status.code, agent.output.error).toBe(0);
-  expect(status.out).toContain(
+  const lockedOut = ['joined', 'primary', 'renamed', 'nobody'];
+  await expect.poll(() => lockedOut.every((name) => existsSync(join(machine, 'run', name, 'env')))).toBe(true);
+  const { code, out } = await runAgentCommand(host, 'status');
+  expect([code, ...(out.match(/^\S+(?= +no )/gm) ?? [])]).toEqual([2, ...lockedOut]);
+  expect(out).toContain(
     'joined: only the agent\'s user can read the files, because the primary group of the user "joined" may be shared',
   );
   expect(statSync(join(machine, 'run/own/svid.key'))).toMatchObject({ uid: 0, gid: 61_001, mode: 0o100640 });
@@ -251,6 +261,14 @@ it("gives a service's files to the user of its name only if that user has a grou
     expect(statSync(join(machine, 'run', name)), name).toMatchObject({ uid: 0, mode: 0o40700 });
   agent.child.kill();
   await agent.ended;
+
+  writeFileSync(join(folder, 'getent'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  const blind = launch(`env PATH=${folder}:$PATH ${lockstep} agent`);
+  await expect
+    .poll(() => runAgentCommand(host, 'status own'))
+    .toMatchObject({ code: 2, out: expect.stringMatching(/own +access .*getent.*set user or group/) });
+  blind.child.kill();
+  await blind.ended;
 
   const unprivileged = await launch(`unshare --map-user=61009 --map-group=61009 ${lockstep} agent validate`).ended;
   expect(unprivileged.out).toContain(

@@ -189,6 +189,11 @@ it('adds and removes a service at a reload, and is ready without any once the ho
     await machine.agent?.reload(() => readAgentConfig(machine.configFile));
   };
   expect(await runAgentCommand(machine, 'status -wait=60s')).toMatchObject({ code: 0 });
+  configureAgent(machine, { services: ['added'] });
+  expect(await runAgentCommand(machine, 'status')).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/has not loaded.*added.*reload/),
+  });
   await reload(['added']);
   await waitForService(machine, 'added', isReady);
   expect([machine.read('run/added/env'), machine.read('run/added/peers')]).toEqual(['', '']);

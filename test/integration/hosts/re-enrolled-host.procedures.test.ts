@@ -26,8 +26,10 @@ it('keeps the files of a removed host, and replaces its revoked certificates whe
   await waitUntil(isRevoked);
   await waitForService(machine, 'orders', (status) => !status.isReady);
   expect(machine.read('run/orders/env')).toContain('hunter2');
+  await expect.poll(() => machine.logged.join()).toMatch(/removed or contained.*lockstep agent enroll/);
 
   await machine.agent?.stop();
+  expect(machine.logged.join()).not.toMatch(/no policy allows|auth explain/);
   const enrolled = await HostMachine.enroll(node, 'web-1');
   writeFileSync(join(machine.folder, 'agent-secret-id'), enrolled.read('agent-secret-id'));
   await machine.startAgent();

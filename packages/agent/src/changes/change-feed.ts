@@ -105,8 +105,9 @@ class ChangeFeed {
     // The token may have been refused because it is revoked. The session's next request then replaces it.
     if (replaced.aborted) return randomInt(resubscribeDelayMsMax);
     replaced.addEventListener('abort', this.#wake, { once: true });
-    const reason =
-      result.status === 403 ? 'no policy allows read on sys/events/subscribe/*' : `status ${result.status}`;
+    const isPolicy = result.headers['x-lockstep-subcode'] === 'policy';
+    const denial = isPolicy ? 'no policy allows read on sys/events/subscribe/*' : 'the cluster refuses the token';
+    const reason = result.status === 403 ? denial : `status ${result.status}`;
     this.#logChange(`polling for changes instead of subscribing: ${reason}`);
     return pickRenewalDelayMs(2 * refusedSubscriptionDelayMs);
   }

@@ -10,6 +10,8 @@ export interface Account {
   readonly userId: number | undefined;
   /** Says why a service's files are not given to the user of its name. */
   readonly note?: string;
+  /** Whether such a user exists, or may exist, and cannot read the files. */
+  readonly isUserRefused?: boolean;
 }
 
 /** Time limit for the lookup of a user or group, which may ask a directory server. */
@@ -43,13 +45,16 @@ export function parseAccount(workload: Setting): Account {
  * machine. So unless the user has a group of its own, only the agent's user gets access, and `note` says why.
  */
 export function findServiceAccount(service: string): Account {
-  const refuse = (reason: string): Account => ({
+  const refuse = (reason: string, isUserRefused = true): Account => ({
     ...getAgentAccount(),
+    isUserRefused,
     note: `only the agent's user can read the files, because ${reason}; to change that, set user or group for the service`,
   });
-  const [name, , userId, groupId = ''] = lookUp('passwd', service) ?? [];
+  const entry = queryAccounts('passwd', service);
+  if (entry === 'failed') return refuse(`getent failed to look up the user "${service}"`);
+  const [name, , userId, groupId = ''] = entry ?? [];
   // `getent` takes a number for an ID.
-  if (name !== service) return refuse(`this machine has no user "${service}"`);
+  if (name !== service) return refuse(`this machine has no user "${service}"`, false);
   // Root can read the files anyway, and its group often has other members.
   if (Number(userId) === 0 || Number(userId) === process.geteuid?.()) return getAgentAccount();
   if (!isPrivateGroup(service, groupId)) return refuse(`the primary group of the user "${service}" may be shared`);
@@ -76,12 +81,18 @@ function isPrivateGroup(user: string, groupId: string): boolean {
 
 const parseAccountName = (setting: Setting): string => setting.asText(/^\w[\w.@$ -]*$/, 'a name or a number');
 
-/** Returns the fields of an entry in `passwd` or `group`, from any source in nsswitch.conf. */
 function lookUp(database: 'passwd' | 'group', key: string): readonly string[] | undefined {
+  const entry = queryAccounts(database, key);
+  return entry === 'failed' ? undefined : entry;
+}
+
+/** Returns the fields of an entry in `passwd` or `group`, from any source in nsswitch.conf. */
+function queryAccounts(database: 'passwd' | 'group', key: string): readonly string[] | 'failed' | undefined {
   try {
     const line = execFileSync('getent', [database, key], { encoding: 'utf8', stdio: 'pipe', timeout: lookupTimeoutMs });
     return line.trimEnd().split(':');
-  } catch {
-    return undefined;
+  } catch (error) {
+    // getent(1) exits with 2 if the key is not found.
+    return error instanceof Error && 'status' in error && error.status === 2 ? undefined : 'failed';
   }
 }

@@ -126,6 +126,10 @@ describe('readAgentConfig', () => {
     expect(() => parse(text)).not.toThrow('hunter2');
   });
 
+  it('names enroll if the file does not exist', () => {
+    expect(() => readAgentConfig(join(folder, 'absent.yaml'))).toThrow(/ENOENT.*lockstep agent enroll/);
+  });
+
   it('takes services as a list or a mapping, and needs neither services nor workloads', () => {
     const [service] = parse(`${login}services: [no-such-user]`).services;
     expect(service).toMatchObject({ service: 'no-such-user', access: { kind: 'agent' }, hasTokenFile: true });

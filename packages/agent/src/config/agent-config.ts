@@ -5,7 +5,7 @@ import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { describeError } from '../workload/item-health.ts';
 import { parseLogin } from './parse-login.ts';
-import { type AgentWorkloads, parseWorkloads } from './parse-workloads.ts';
+import { type AgentWorkloads, listServices, parseWorkloads } from './parse-workloads.ts';
 import { ConfigError, parseSettings, type Setting } from './setting.ts';
 
 /** The settings that apply to the whole agent. They change only with a restart. */
@@ -65,11 +65,23 @@ export function readAgentSettings(file: string): AgentSettings {
   return parseAgentSettings(parseSettings(readText(file), file).allowKeys(agentKeys), file);
 }
 
+/** Returns the names in `services`. A mistake in that key gives none, so that it does not prevent `status`. */
+export function readServiceNames(file: string): readonly string[] {
+  try {
+    return listServices(parseSettings(readText(file), file).get('services')).map(([name]) => name);
+  } catch (error) {
+    if (error instanceof ConfigError) return [];
+    throw error;
+  }
+}
+
 function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw new ConfigError(`cannot read the configuration: ${describeError(cause)}`, { cause });
+    const isMissing = cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
+    const hint = isMissing ? '; to write it, run lockstep agent enroll' : '';
+    throw new ConfigError(`cannot read the configuration: ${describeError(cause)}${hint}`, { cause });
   }
 }
 

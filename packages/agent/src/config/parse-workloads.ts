@@ -53,7 +53,7 @@ export function parseWorkloads(root: Setting, templateDirectory: string): AgentW
   };
 }
 
-function listServices(services: Setting): ReturnType<Setting['asEntries']> {
+export function listServices(services: Setting): ReturnType<Setting['asEntries']> {
   if (services.isMapping) return services.asEntries();
   return services
     .asOptionalList()
@@ -110,7 +110,8 @@ function parseService(name: string, entry: Setting): ServiceSpec {
   const service = hasSettings ? entry.allowKeys(serviceKeys) : parseJsonSettings({});
   const hasAccount = (service.get('user').optional ?? service.get('group').optional) !== undefined;
   const account = hasAccount ? parseAccount(service) : findServiceAccount(name);
-  return { ...parseLocalSettings(service, { hasSpiffe: true, account }), name, service: name, note: account.note };
+  const { note, isUserRefused } = account;
+  return { ...parseLocalSettings(service, { hasSpiffe: true, account }), name, service: name, note, isUserRefused };
 }
 
 /** Parses the settings that only the machine's own file can have. */

@@ -35,7 +35,7 @@ export class HostLogin {
   readonly #saving: RefreshLoop;
   readonly #getState: () => HostState;
 
-  constructor(context: AgentContext, { login, loginKey, stateDirectory }: AgentSettings) {
+  constructor(context: AgentContext, { host, login, loginKey, stateDirectory }: AgentSettings) {
     this.#context = context;
     this.#file = new StateFile(join(stateDirectory, 'host'));
     const saved = this.#file.read((message) => context.log('warn', message));
@@ -47,6 +47,9 @@ export class HostLogin {
     this.#health = createLoggedHealth(context.log, { item: 'login' });
     this.#session = new SavedSession(context, {
       login,
+      refusalHint:
+        host &&
+        `the host "${host}" may have been removed or contained; see lockstep host list, and run lockstep agent enroll with a new invitation`,
       saved: tokens,
       health: this.#health,
       onChange: () => this.#saving.wake(),

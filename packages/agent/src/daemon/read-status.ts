@@ -10,10 +10,15 @@ import type { AgentStatus } from './metrics.ts';
  * agent runs and the workloads are ready.
  *
  * @param options.names - Selects workloads. If it is empty, all are selected.
+ * @param options.required - The workloads that the agent must have before the wait ends. By default, `names`.
  */
 export async function readAgentStatus(
   directory: string,
-  { names, waitMs }: { readonly names: readonly string[]; readonly waitMs: number },
+  {
+    names,
+    required = names,
+    waitMs,
+  }: { readonly names: readonly string[]; readonly required?: readonly string[]; readonly waitMs: number },
 ): Promise<AgentStatus | undefined> {
   const deadlineMs = performance.now() + waitMs;
   for (;;) {
@@ -24,7 +29,9 @@ export async function readAgentStatus(
       // An older agent, which runs until it is restarted after an upgrade, lists no files.
       .map((workload) => ({ ...workload, files: workload.files ?? [] }));
     const isReady =
-      status !== undefined && workloads.length >= new Set(names).size && isAgentReady({ ...status, workloads });
+      status !== undefined &&
+      required.every((name) => workloads.some((one) => one.name === name)) &&
+      isAgentReady({ ...status, workloads });
     if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };
     await sleep(controlPollIntervalMs);
   }

@@ -17,6 +17,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly login: LoginMethod;
   /** The token of an earlier process. It is used while it is valid, because the leases of that process end with it. */
   readonly savedToken?: Secret | undefined;
+  /** The next step after a refused login, if the caller knows the likely cause. */
+  readonly refusalHint?: string | undefined;
 }
 
 export interface Session extends AuthenticatedClient {
@@ -49,7 +51,7 @@ export function openSession(client: Client, options: SessionOptions): Session {
     const outcome = await request('write', path, data);
     return outcome.kind === 'applied'
       ? outcome
-      : { ...outcome, message: `cannot log in at ${path}: ${explainFailedLogin(outcome, data)}` };
+      : { ...outcome, message: `cannot log in at ${path}: ${explainFailedLogin(outcome, data, options.refusalHint)}` };
   };
   // The renewal of a certificate login's token also needs the certificate.
   const request: Client['request'] = async (operation, target, ...rest) => {
@@ -72,7 +74,11 @@ export function openSession(client: Client, options: SessionOptions): Session {
 }
 
 /** Adds the next step to the error of a login, which tells an unauthenticated caller little. */
-function explainFailedLogin(outcome: Exclude<Outcome, { readonly kind: 'applied' }>, data: JsonObject): string {
+function explainFailedLogin(
+  outcome: Exclude<Outcome, { readonly kind: 'applied' }>,
+  data: JsonObject,
+  hint = 'to see why, run lockstep auth explain as an operator',
+): string {
   const { message } = outcome;
   if (outcome.kind !== 'refused' || (outcome.code !== 'denied' && outcome.code !== 'invalid-input')) return message;
   // Like Vault, the server answers a path without a mount as if it needed a token.
@@ -80,7 +86,7 @@ function explainFailedLogin(outcome: Exclude<Outcome, { readonly kind: 'applied'
     return 'no auth method is enabled at this path; compare it with lockstep auth list';
   if (typeof data['secret_id'] === 'string' && data['secret_id'].startsWith('hvs.'))
     return `${message}; if the secret ID is wrapped, set secret_id_response_wrapping_path`;
-  return `${message}; to see why, run lockstep auth explain as an operator`;
+  return `${message}; ${hint}`;
 }
 
 /** Returns a function like `adoptToken` that also accepts a token that has no permission to look itself up. */

@@ -81,8 +81,8 @@ class RunningService implements Workload {
     this.#context = context;
     this.#options = options;
     this.ready = new Promise((resolve) => (this.#setReady = resolve));
-    const { name: workload, note, login } = options;
-    if (note !== undefined) context.log('info', note, { workload });
+    const { name: workload, note, isUserRefused, login } = options;
+    if (note !== undefined) context.log(isUserRefused === true ? 'warn' : 'info', note, { workload });
     this.#health = createLoggedHealth(context.log, { workload, item: 'definition' });
     this.#file = new StateFile(join(options.stateDirectory, 'service'));
     const onError = (error: Error): void => this.#recordFailure(error.cause);
@@ -97,16 +97,17 @@ class RunningService implements Workload {
   }
 
   readonly status = (): WorkloadStatus => {
-    const { name, directory, service, note } = this.#options;
+    const { name, directory, service, note, isUserRefused = false } = this.#options;
     const { isReady = false, spiffeId, files = [], items = [] } = this.#running?.workload.status() ?? {};
     const { error, failures } = this.#health;
+    const access = isUserRefused ? [{ name: 'access', expiresMs: undefined, error: note, failures: 1 }] : [];
     return {
       name,
       directory,
-      isReady: isReady && !this.#isRefused,
+      isReady: isReady && !this.#isRefused && !isUserRefused,
       spiffeId,
       files,
-      items: [{ name: 'definition', expiresMs: undefined, error, failures }, ...items],
+      items: [{ name: 'definition', expiresMs: undefined, error, failures }, ...access, ...items],
       service: { name: service, version: this.#running?.state.definition.version ?? 0, note },
     };
   };

@@ -30,6 +30,8 @@ export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files'> & {
   readonly service: string;
   /** Says why `access` is not that of the service's user. */
   readonly note?: string | undefined;
+  /** Whether that user exists, or may exist, and cannot read the files. The service is then not ready. */
+  readonly isUserRefused?: boolean | undefined;
 };
 
 /** A listener in the workload's directory that adds the workload's token to API requests. */

@@ -2,7 +2,7 @@ import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
 import type { LoginMethod } from '../login/login-methods.ts';
-import { openSession, type Session } from '../login/session.ts';
+import { openSession, type Session, type SessionOptions } from '../login/session.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { refreshIntervalsPerTokenCheck, retiredCredentialsMax } from './limits.ts';
@@ -15,7 +15,7 @@ export interface SavedToken {
   readonly expiresMs?: number | undefined;
 }
 
-export interface SavedSessionOptions {
+export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint'> {
   readonly login: LoginMethod;
   /** The result of `save`. */
   readonly saved: readonly SavedToken[];
@@ -40,12 +40,13 @@ export class SavedSession {
     this.#loop.wake();
   };
 
-  constructor(context: AgentContext, { login, saved, health, onChange }: SavedSessionOptions) {
+  constructor(context: AgentContext, { login, refusalHint, saved, health, onChange }: SavedSessionOptions) {
     this.#context = context;
     this.#tokens = saved.map(({ id, expiresMs }) => ({ id: Secret.fromText(id), expiresMs }));
     const session = openSession(context.client, {
       connection: context.connection,
       login,
+      refusalHint,
       savedToken: this.current?.id,
       onError: health.fail,
       onToken: (id, ttlSeconds) => {

@@ -1,5 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
-import { type AgentSettings, readAgentConfig, readAgentSettings } from '@lockstep/agent/config/agent-config';
+import {
+  type AgentSettings,
+  readAgentConfig,
+  readAgentSettings,
+  readServiceNames,
+} from '@lockstep/agent/config/agent-config';
 import type { AgentEnvironment } from '@lockstep/agent/daemon/agent';
 import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
 import { isAgentReady, readAgentStatus } from '@lockstep/agent/daemon/read-status';
@@ -159,14 +164,19 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
   const waitSeconds = tryParseDuration(options.wait ?? 0) ?? -1;
   if (waitSeconds < 0) throw createLocalError('-wait must be a duration, such as 60s');
   const { directory } = readAgentSettings(options.config);
-  const status = await readAgentStatus(directory, { names, waitMs: waitSeconds * 1_000 });
+  const required = names.length === 0 ? readServiceNames(options.config) : names;
+  const status = await readAgentStatus(directory, { names, required, waitMs: waitSeconds * 1_000 });
   if (status === undefined)
     throw createLocalError(`no agent is running in ${directory}`, 'Start it with: lockstep agent');
-  const unknown = names.find((name) => !status.workloads.some((workload) => workload.name === name));
-  if (unknown !== undefined)
-    throw createLocalError(`the agent has no workload or service "${unknown}"`, 'If it is new, reload the agent.');
+  const unknown = required.filter((name) => !status.workloads.some((workload) => workload.name === name));
+  if (names.length > 0 && unknown.length > 0)
+    throw createLocalError(`the agent has no workload or service "${unknown[0]}"`, 'If it is new, reload the agent.');
   terminal.print(format === 'json' ? formatJson(toJson(status)) : replaceControlCharacters(formatStatus(status)));
-  return isAgentReady(status) ? 0 : remoteErrorExitCode;
+  if (unknown.length > 0)
+    terminal.printError(
+      `The agent has not loaded these services of ${options.config}: ${unknown.join(', ')}. To load them, reload the agent.\n`,
+    );
+  return isAgentReady(status) && unknown.length === 0 ? 0 : remoteErrorExitCode;
 }
 
 function toJson({ items, workloads }: AgentStatus): JsonObject {

@@ -127,7 +127,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       now: Date.now,
     });
   } catch (error) {
-    throw addServiceHint(toCliError(error, settings), flags, selected);
+    throw addServiceHint(toCliError(error, settings), flags, selected, settings.token !== undefined);
   }
 }
 
