@@ -118,16 +118,25 @@ describe('on a host', () => {
   });
 });
 
-test('compare names the secret that production lacks', async () => {
-  const compare = (): Promise<string> => site.followAsAdministrator(readSections('diagnose', /^Compare/));
+test('a member compares two environments, and sees what production lacks before its deployment', async () => {
+  const [prepare = '', logIn = '', compare = ''] = listBlocks(readSections('diagnose', /^Compare/)).map(
+    ({ text }) => text,
+  );
   await site.runAsAdministrator(`
+    lockstep write sys/config/namespace-access allowed_addresses=127.0.0.1
+    ${prepare}`);
+  await site.run(`
+    cp ${site.node.caFile} ca.pem
+    ${logIn.replace('username=ann', '$& password=example')}
     echo 'services: { shop-a: { owner: shop, runs_on: { hosts: web }, env: { A: secret/shop/a } } }' > a.yaml
-    for name in staging production; do
-      lockstep namespace create $name
-      lockstep apply -namespace=$name -f mounts.yaml -f team-shop.yaml -f a.yaml
-    done
-    lockstep kv put -namespace=staging secret/shop/a key=1`);
-  await expect(compare()).rejects.toMatchObject({ code: 2, stdout: expect.stringContaining('secret/shop/a') });
-  await site.runAsAdministrator('lockstep kv put -namespace=production secret/shop/a key=2');
-  expect(await compare()).toContain('production lacks nothing');
+    lockstep kv put -context=staging secret/shop/a key=1
+    lockstep apply -context=staging -f a.yaml`);
+  await expect(site.run(compare)).rejects.toMatchObject({
+    code: 2,
+    stdout: expect.stringMatching(/secret\/shop\/a +the secret does not exist.*key/),
+  });
+  await site.run(
+    'lockstep kv put -context=production secret/shop/a key=2; lockstep apply -context=production -f a.yaml',
+  );
+  expect(await site.run(compare)).toContain('production: lacks nothing');
 });

@@ -55,12 +55,14 @@ export async function listNamespaces(
 }
 
 /** Throws if the client's namespace does not exist. Call it before taking a 404 for an absent resource. */
-export async function requireCurrentNamespace(api: ApiClient): Promise<void> {
+export async function requireCurrentNamespace(
+  api: ApiClient,
+  hint = 'Check --namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE.',
+): Promise<void> {
   if (api.namespace === '') return;
   await api.call('read', 'auth/token/lookup-self').catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     if (error.status !== 404) return;
-    const hint = 'Check --namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE.';
     throw new CliError(error.exitCode, `there is no namespace ${api.namespace}`, hint);
   });
 }

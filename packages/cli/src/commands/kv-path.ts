@@ -23,7 +23,7 @@ export interface KvLocation {
 
 /** Looks up the secret's mount path, which may contain slashes, and its KV version. */
 export async function resolveKvLocation(
-  session: CommandSession,
+  session: Pick<CommandSession, 'api'>,
   path: string,
   { mount }: KvMountOption,
 ): Promise<KvLocation> {
@@ -57,7 +57,10 @@ export function requireKvV2(location: KvLocation): void {
     );
 }
 
-async function lookupMount({ api }: CommandSession, path: string): Promise<{ mount: string; hasVersions: boolean }> {
+async function lookupMount(
+  { api }: Pick<CommandSession, 'api'>,
+  path: string,
+): Promise<{ mount: string; hasVersions: boolean }> {
   const fallback = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
   try {
     const { data } = await api.forLookup().call('read', `sys/internal/ui/mounts/${path}`);

@@ -84,6 +84,9 @@ another cluster. Comparing the fields of a secret needs the read capability on i
 
 Exits with 0 if nothing is missing, 2 if something is, 3 if something could not be compared, and 1 on an error.`;
 
+const contextsHint =
+  'A token works only in its namespace and below. Log in to a context for each environment, and write a colon after its name: lockstep service compare staging: production:';
+
 function compare(connect: SessionFactory): Command {
   return command(
     'compare',
@@ -107,7 +110,7 @@ function compare(connect: SessionFactory): Command {
           options.services === true
             ? [[await locateService(open, from), await locateService(open, to)] as const]
             : await pairServices(await open(from), await open(to));
-        if (pairs.length === 0) throw createLocalError(`${from} has no service that the token can read`);
+        if (pairs.length === 0) throw createLocalError(`${from} has no service that the token can read`, contextsHint);
         const comparison = await compareServices(pairs);
         printReport(session, comparison, formatComparison(comparison, [from, to]));
         if (comparison.missing.length > 0) return 'found';
@@ -119,10 +122,10 @@ function compare(connect: SessionFactory): Command {
 /** Returns the client for `[CONTEXT:]NAMESPACE`. Throws if the namespace does not exist. */
 async function openEnvironment(connect: SessionFactory, self: Command, text: string): Promise<ApiClient> {
   const [, context, namespace = ''] = /^(?:([^:]+):)?(.*)$/s.exec(text) ?? [];
-  const api = connect(self, context === undefined ? {} : { context })
-    .api.forLookup()
-    .inNamespace(namespace);
-  await requireCurrentNamespace(api);
+  const current = connect(self, context === undefined ? {} : { context }).api.forLookup();
+  const api = current.inNamespace(namespace);
+  const hint = `An environment is relative to the current namespace, ${current.namespace || '/'}, unless it starts with a slash.`;
+  await requireCurrentNamespace(api, `${hint}\n${contextsHint}`);
   return api;
 }
 

@@ -1,8 +1,9 @@
-// Finds what one environment lacks of another. The check route supplies the names of each secret's fields, so no value is read.
-import { isJsonObject } from '@lockstep/contract/json';
+// Finds what one environment lacks of another. The check and subkeys routes supply the names of fields, so no value is read.
+import { getObjectField, isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import type { Service, ServiceCheckStep, ServiceFile } from '@lockstep/contract/service-reports';
 import { formatCount, formatLines, formatSection } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';
+import { resolveKvLocation } from '../commands/kv-path.ts';
 import { CliError } from '../failure.ts';
 import { checkService, mapServices, readService } from './requests.ts';
 
@@ -31,6 +32,9 @@ export type Difference = {
 
 type Finding = Omit<Difference, 'service'> & { readonly isUnknown?: boolean };
 
+/** A path that an entry of a definition reads. Without `field`, the entry receives all fields. */
+type Source = { readonly entry: string; readonly path: string; readonly field: string | undefined };
+
 /** Compares the second service of each pair with the first. */
 export async function compareServices(
   pairs: readonly (readonly [ServiceReference, ServiceReference])[],
@@ -53,24 +57,79 @@ async function comparePair(from: ServiceReference, to: ServiceReference): Promis
   const target = await readService(to.api, to.name).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.status !== 404) throw error;
   });
-  if (target === undefined) return [{ kind: 'service', name: to.name, detail: 'it is not declared' }];
   const { steps: modelSteps } = await checkService(from.api, from.name, ['secret']);
-  const { steps } = await checkService(to.api, to.name, ['secret', 'database', 'certificate']);
+  const { steps = [] } = target ? await checkService(to.api, to.name, ['secret', 'database', 'certificate']) : {};
   const undeclared = (kind: Finding['kind'], wanted: object = {}, declared: object = {}): readonly Finding[] =>
     Object.keys(wanted).flatMap((name) =>
       Object.hasOwn(declared, name) ? [] : { kind, name, detail: 'it is not declared' },
     );
-  const sources = listSources(target);
-  return [
-    ...undeclared('variable', model.env, target.env),
-    ...undeclared('file', model.files, target.files),
+  const [wanted, declared] = [listSources(model), listSources(target ?? {})];
+  const findings: Finding[] = [
+    ...(target === undefined
+      ? [{ kind: 'service', name: to.name, detail: 'it is not declared' } as const]
+      : [...undeclared('variable', model.env, target.env), ...undeclared('file', model.files, target.files)]),
     ...steps.flatMap(({ kind, subject: name, result, message: detail }) =>
       result === 'failed' ? { kind, name, detail } : [],
     ),
-    ...[...listSources(model)].flatMap(([entry, path]) =>
-      compareFields(findSecret(modelSteps, path), findSecret(steps, sources.get(entry))),
-    ),
+    ...wanted.flatMap(({ entry, path, field }) => {
+      const other = declared.find((one) => one.entry === entry && (field ?? one.field) === undefined);
+      return compareFields(findSecret(modelSteps, path), findSecret(steps, other?.path));
+    }),
   ];
+  const added = wanted.filter(({ entry }) => !declared.some((one) => one.entry === entry));
+  for (const [path, sources] of Map.groupBy(added, (source) => source.path)) {
+    const [modelStep, step] = [findSecret(modelSteps, path), steps.find(({ subject }) => subject === path)];
+    if (step?.result === 'failed' && step.field_names === undefined) continue;
+    if (modelStep === undefined) findings.push(...(step ? [] : await probeRole(to.api, path)));
+    else findings.push(...(await probeSecret(to.api, sources, modelStep, step?.field_names)));
+  }
+  return findings;
+}
+
+/** Finds what a secret lacks for entries that are not declared yet, and that the check route therefore ignores. */
+async function probeSecret(
+  api: ApiClient,
+  sources: readonly Source[],
+  { subject: name, field_names: modelFields }: ServiceCheckStep,
+  checkedFields: readonly string[] | undefined,
+): Promise<readonly Finding[]> {
+  const wanted = new Set(sources.flatMap(({ field }) => field ?? modelFields ?? []));
+  const found = checkedFields ?? (await readFieldNames(api, name));
+  if (found === 'missing') {
+    const fields = wanted.size === 0 ? '' : `; it needs ${[...wanted].join(', ')}`;
+    return [{ kind: 'secret', name, detail: `the secret does not exist${fields}` }];
+  }
+  if (found === 'unknown') return [createUnknownFields(name)];
+  const isPartial = modelFields === undefined && sources.some(({ field }) => field === undefined);
+  return [...listMissingFields(name, [...wanted], found), ...(isPartial ? [createUnknownFields(name)] : [])];
+}
+
+async function readFieldNames(api: ApiClient, path: string): Promise<readonly string[] | 'missing' | 'unknown'> {
+  const location = await resolveKvLocation({ api }, path, {});
+  const found = location.hasVersions ? await tryRead(api, location.path('subkeys')) : 'unknown';
+  return typeof found === 'string' ? found : Object.keys(getObjectField(found, 'subkeys') ?? {});
+}
+
+/** Like {@link probeSecret}, for the database or PKI role of a path. */
+async function probeRole(api: ApiClient, name: string): Promise<readonly Finding[]> {
+  const [, mount, action, role] = /^(.+)\/(creds|static-creds|issue|sign)\/([^/]+)$/.exec(name) ?? [];
+  if (action === undefined) return [];
+  const kind = action.endsWith('creds') ? 'database' : 'certificate';
+  const path = `${mount}/${action === 'static-creds' ? 'static-roles' : 'roles'}/${role}`;
+  const found = await tryRead(api, path);
+  if (found === 'unknown') return [{ kind, name, detail: `the token may not read ${path}`, isUnknown: true }];
+  return found === 'missing' ? [{ kind, name, detail: 'the role does not exist' }] : [];
+}
+
+async function tryRead(api: ApiClient, path: string): Promise<JsonObject | 'missing' | 'unknown'> {
+  try {
+    const { status, data = {} } = await api.call('read', path);
+    // A deleted version has this status, and a body without errors.
+    return status === 404 ? 'missing' : data;
+  } catch (error) {
+    if (!(error instanceof CliError) || (error.status !== 403 && error.status !== 404)) throw error;
+    return error.status === 404 ? 'missing' : 'unknown';
+  }
 }
 
 function findSecret(steps: readonly ServiceCheckStep[], path: string | undefined): ServiceCheckStep | undefined {
@@ -82,31 +141,38 @@ function compareFields(model: ServiceCheckStep | undefined, target: ServiceCheck
   const { subject: path } = target;
   // The failed step of the target is already reported, and a secret that the model lacks requires nothing.
   if ([model, target].some((step) => step.result === 'failed' && step.field_names === undefined)) return [];
-  if (model.field_names === undefined || target.field_names === undefined) {
-    const detail = 'the token may not read the subkeys of both secrets, or one has too many fields';
-    return [{ kind: 'secret', name: path, detail, isUnknown: true }];
-  }
-  const known = new Set([...target.field_names, ...(target.missing_secret?.fields ?? [])]);
-  return model.field_names
-    .filter((field) => !known.has(field))
-    .map((field) => ({ kind: 'field', name: `${path}#${field}`, detail: 'the secret has no such field' }));
+  if (model.field_names === undefined || target.field_names === undefined) return [createUnknownFields(path)];
+  return listMissingFields(path, model.field_names, [...target.field_names, ...(target.missing_secret?.fields ?? [])]);
 }
 
-/** Maps each entry of a definition that receives all fields of a source to the path of that source. */
-function listSources({ env = {}, files = {} }: Service): ReadonlyMap<string, string> {
-  return new Map([
-    ...Object.entries(env).flatMap(([name, path]) => (path.includes('#') ? [] : [[`env ${name}`, path] as const])),
-    ...Object.entries(files).flatMap(([name, file]) =>
-      listFileSources(file).map(([source, path]) => [`file ${name} ${source}`, path] as const),
-    ),
-  ]);
+function createUnknownFields(name: string): Finding {
+  const detail = 'the token may not read the subkeys of both secrets, or one has no subkeys or too many';
+  return { kind: 'secret', name, detail, isUnknown: true };
 }
 
-function listFileSources({ from, sources, field }: ServiceFile): readonly (readonly [string, string])[] {
-  if (field !== undefined) return [];
+function listMissingFields(path: string, wanted: readonly string[], found: readonly string[]): readonly Finding[] {
+  return [...new Set(wanted).difference(new Set(found))].map((field) => ({
+    kind: 'field',
+    name: `${path}#${field}`,
+    detail: 'the secret has no such field',
+  }));
+}
+
+function listSources({ env = {}, files = {} }: Pick<Service, 'env' | 'files'>): readonly Source[] {
+  return [
+    ...Object.entries(env).map(([name, target]) => {
+      const [, path = '', field] = /^([^#]*)(?:#(.*))?$/s.exec(target) ?? [];
+      return { entry: `env ${name}`, path, field };
+    }),
+    ...Object.entries(files).flatMap(([name, file]) => listFileSources(name, file)),
+  ];
+}
+
+function listFileSources(file: string, { from, sources, field }: ServiceFile): readonly Source[] {
   return Object.entries(isJsonObject(sources) ? sources : { from }).flatMap(([name, source]) => {
     const path = isJsonObject(source) ? source['from'] : source;
-    return typeof path === 'string' ? [[name, path] as const] : [];
+    if (typeof path !== 'string') return [];
+    return { entry: `file ${file} ${name}`, path, field: typeof field === 'string' ? field : undefined };
   });
 }
 

@@ -159,11 +159,48 @@ describe('compare', () => {
     const missing = ['variable URL', 'file tls.pem', 'secret secret/shop/mail', 'field secret/shop/orders#region'].map(
       (item) => `shop-orders ${item}`,
     );
-    expect(await listMissing('staging production')).toEqual([2, ...missing, 'shop-web service shop-web']);
-    expect(await listMissing('-services staging/shop-orders production/shop-orders')).toEqual([2, ...missing]);
+    const hidden = 'shop-orders certificate pki/issue/web';
+    expect(await listMissing('staging production')).toEqual([2, ...missing, 'shop-web service shop-web', hidden]);
+    expect(await listMissing('-services staging/shop-orders production/shop-orders')).toEqual([2, ...missing, hidden]);
     expect((await lockstep('service compare staging production', root)).out).not.toContain('hunter2');
     writeContext(home, { name: 'live', address: node.http, namespace: 'production', token: pipeline.token });
     expect(await listMissing('staging live:')).toEqual(await listMissing('staging production'));
+  });
+
+  test('lists what an undeclared service or variable would lack, or says that the token may not look', async () => {
+    const [staging, production] = [root.in('staging'), root.in('production')];
+    await staging.write('secret/data/shop/new', { data: { token: 'hunter2' } });
+    for (const [admin, data] of [
+      [staging, { a: 'x', b: 'x', c: 'x' }],
+      [production, { a: 'x' }],
+    ] as const)
+      for (const name of ['all', 'one']) await admin.write(`secret/data/shop/${name}`, { data });
+    const env = { NEW: 'secret/shop/new', ALL: 'secret/shop/all', ONE: 'secret/shop/one#b' };
+    await staging.write('sys/services/shop-new', { ...orders, env });
+    const line = '-services staging/shop-new production/shop-new';
+    const needs = ['secret secret/shop/new', ...['all#b', 'all#c', 'one#b'].map((end) => `field secret/shop/${end}`)];
+    const expectMissing = async (session: Session, ...items: readonly string[]): Promise<void> =>
+      expect(new Set(await listMissing(line, session))).toEqual(new Set([2, ...items.map((one) => `shop-new ${one}`)]));
+    await expectMissing(root, 'service shop-new', ...needs);
+    const { out } = await lockstep(`service compare ${line}`, pipeline);
+    expect(out).toMatch(
+      /shop\/new +the secret does not exist.*token\n[^]*Not compared[^]*may not read pki\/roles\/web/,
+    );
+    expect(out).not.toContain('hunter2');
+
+    await production.write('sys/services/shop-new', { ...orders, env: {}, files: {} });
+    await production.send('DELETE', 'pki/roles/web');
+    const entries = ['variable NEW', 'variable ALL', 'variable ONE', 'file tls.pem'];
+    await expectMissing(root, ...entries, ...needs, 'certificate pki/issue/web');
+  });
+
+  test('says how to name the environments if the token or the namespace is the wrong one', async () => {
+    expect((await lockstep('service compare staging production')).err).toMatch(
+      /no service[^]*compare staging: production:/,
+    );
+    expect((await lockstep('service compare -ns=staging staging production', root)).err).toMatch(
+      /no namespace staging\/staging\/[^]*relative to the current namespace[^]*compare staging: production:/,
+    );
   });
 
   test('compares two services of one namespace, by the entries of their definitions', async () => {
