@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
 import { groupsPerJwtMax, nameLengthMax } from './limits.ts';
 
@@ -33,8 +34,22 @@ export function requireBoundClaims(role: JwtRole, claims: JsonObject): void {
     if (claimed === undefined) throw invalidClaimsError(`claim "${name}" is missing`);
     const values = toList(claimed);
     if (!(role.matchesGlobs ? matchesAnyGlob(name, { values, allowed }) : matchesAnyValue(values, allowed)))
-      throw invalidClaimsError(`claim "${name}" does not match any associated bound claim values`);
+      throw explainMismatch(invalidClaimsError(`claim "${name}" does not match any associated bound claim values`), {
+        name,
+        claimed,
+        allowed,
+      });
   }
+}
+
+/** Adds both values of a verified claim to an error. Operators and a service's owner see them, and the client does not. */
+export function explainMismatch(
+  { code, message }: LockstepError,
+  { name, claimed, allowed }: { readonly name: string; readonly claimed: unknown; readonly allowed: unknown },
+  holder = 'the role',
+): LockstepError {
+  const reason = `claim "${name}" is ${JSON.stringify(claimed) ?? 'missing'}, and ${holder} allows ${JSON.stringify(allowed)}`;
+  return new LoginFailedError(code, message, reason);
 }
 
 function invalidClaimsError(reason: string): LockstepError {

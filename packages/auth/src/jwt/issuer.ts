@@ -12,6 +12,7 @@ import {
   parseNonEmptyJwks,
 } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
+import { explainMismatch } from './claims.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
 import { createInvalidTokenError } from './validate-token.ts';
@@ -38,9 +39,11 @@ export async function verifyToken(call: Call, config: JwtConfig, jwt: string): P
   const token = parseToken(jwt);
   await requireValidSignature(call, config, token);
   const issuers = [config.boundIssuer, config.discoveryUrl === '' ? '' : (await discoverProvider(call, config)).issuer];
-  if (issuers.some((issuer) => issuer !== '' && token.claims['iss'] !== issuer))
-    throw createInvalidTokenError('invalid issuer (iss) claim');
-  return token;
+  const claimed = token.claims['iss'];
+  const allowed = issuers.find((issuer) => issuer !== '' && claimed !== issuer);
+  if (allowed === undefined) return token;
+  const error = createInvalidTokenError('invalid issuer (iss) claim');
+  throw explainMismatch(error, { name: 'iss', claimed, allowed }, 'the auth method');
 }
 
 /** Tries all key sets at once, so that an unreachable issuer does not delay the logins of the others. */

@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { explainMismatch } from './claims.ts';
 import type { JwtRole } from './facts.generated.ts';
 
 /** Default tolerances for a token's time claims, used if a role sets none. They match Vault's. */
@@ -52,7 +53,10 @@ export function requireAudience(claims: JsonObject, bound: readonly string[]): v
   if (bound.length === 0 && audiences.length > 0)
     throw new LockstepError('invalid-input', 'audience claim found in JWT but no audiences bound to the role');
   if (bound.length > 0 && !audiences.some((audience) => bound.includes(audience)))
-    throw createInvalidTokenError('invalid audience (aud) claim: audience claim does not match any expected audience');
+    throw explainMismatch(
+      createInvalidTokenError('invalid audience (aud) claim: audience claim does not match any expected audience'),
+      { name: 'aud', claimed: aud, allowed: bound },
+    );
 }
 
 export function requireBoundSubject(claims: JsonObject, bound: string): void {
