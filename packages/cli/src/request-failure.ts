@@ -33,6 +33,7 @@ export function buildRequestFailure(
       : (loginHint(request, status) ??
           namespaceHint(subcode) ??
           principalHint(request, status) ??
+          serviceHint(request, status, subcode) ??
           refusalHint({ status, code, subcode }, settings)),
     { status, field: field === '' ? undefined : field },
   );
@@ -55,6 +56,15 @@ function principalHint(request: string, status: number): string | undefined {
   if (/\/sys\/(access\/lookup|containment\/contain)$/.test(request))
     return 'Check the spelling and -namespace. For an SVID, or a credential that has ended, see docs/access/review.md.';
   return request.includes('/sys/containment/') ? 'To list the containments, run lockstep contain status.' : undefined;
+}
+
+function serviceHint(request: string, status: number, subcode: string): string | undefined {
+  const [path] = /(?<=\/)sys\/services\/[\w.-]+/.exec(request) ?? [];
+  if (path === undefined) return undefined;
+  if (status === 404) return 'To see what exists, run lockstep service list.';
+  return subcode === 'policy'
+    ? `The token's policies do not allow this request on ${path}. A team's policy usually covers only the names with its prefix, such as shop-*.`
+    : undefined;
 }
 
 function namespaceHint(subcode: string): string | undefined {

@@ -3173,10 +3173,10 @@ export interface EnrolledHost {
   readonly name: string;
   readonly group: string;
   readonly entity_id: string;
-  /** invited, enrolled, contained, revoked or disabled. */
+  /** invited, enrolled, silent, contained, revoked or disabled. */
   readonly state: string;
   readonly agent_version: string;
-  /** In RFC 3339 format, and exact to 15 minutes. */
+  /** In RFC 3339 format, and exact to 5 minutes. */
   readonly last_contact_time?: string;
   readonly services: readonly HostServiceReport[];
 }
@@ -3681,7 +3681,7 @@ export interface ServicesCheckServiceResponse {
 }
 
 export interface ServiceCheckStep {
-  /** owner, derived, place, login, identity, secret, database, certificate or peer. */
+  /** owner, derived, place, login, identity, secret, database, certificate, peer or denial. */
   readonly kind: string;
   /** A path, or the name of a group or service. */
   readonly subject: string;

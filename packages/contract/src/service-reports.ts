@@ -93,7 +93,17 @@ export type ServiceCheck = {
 };
 
 export type ServiceCheckStep = {
-  readonly kind: 'owner' | 'derived' | 'place' | 'login' | 'identity' | 'secret' | 'database' | 'certificate' | 'peer';
+  readonly kind:
+    | 'owner'
+    | 'derived'
+    | 'place'
+    | 'login'
+    | 'identity'
+    | 'secret'
+    | 'database'
+    | 'certificate'
+    | 'peer'
+    | 'denial';
   /** A path, or the name of a group or service. */
   readonly subject: string;
   /** A warning does not stop the delivery. */
@@ -131,6 +141,9 @@ export type ServiceInstance = {
   readonly received: readonly { readonly path: string; readonly time: string }[];
   /** The last report of a host's agent. */
   readonly report?: HostServiceReport;
+  /** The age of that report, and the state of its host. */
+  readonly report_age_seconds?: number;
+  readonly state?: EnrolledHost['state'];
 };
 
 export type ServiceDenial = {
@@ -173,10 +186,13 @@ export type EnrolledHost = {
   readonly name: string;
   readonly group: string;
   readonly entity_id: string;
-  /** A `revoked` host has lost its secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. */
-  readonly state: 'invited' | 'enrolled' | 'contained' | 'revoked' | 'disabled';
+  /**
+   * A `silent` host has not reported for 12 minutes, and none of its services counts as ready. A `revoked` host has lost its
+   * secret ID. It must be removed and invited again. A `disabled` host has a disabled entity.
+   */
+  readonly state: 'invited' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
   readonly agent_version: string;
-  /** Exact to 15 minutes. */
+  /** Exact to 5 minutes. */
   readonly last_contact_time: string | null;
   readonly services: readonly HostServiceReport[];
 };

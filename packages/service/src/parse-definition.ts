@@ -1,5 +1,5 @@
 // Validates a definition without looking at a cluster. Its values end up in policies and roles, so each has a strict syntax.
-import { parseFiles } from '@lockstep/agent/config/parse-files';
+import { fileKeys, parseFiles } from '@lockstep/agent/config/parse-files';
 import { ConfigError, parseSettings, type Setting, SettingError } from '@lockstep/agent/config/setting';
 import { untrustedCertificatesMax } from '@lockstep/agent/workload/limits';
 import type { CertificateRequest, FileSource, FileSpec } from '@lockstep/agent/files/file-spec';
@@ -34,6 +34,9 @@ const pathPattern = new RegExp(`^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$)
 const pathRule = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;
 const dnsNamePattern = /^(?=.{1,253}$)(\*\.)?([a-z\d_]([\w-]*[a-z\d_])?\.)*(?!\d+$)[a-z\d]([\w-]*[a-z\d])?$/i;
 const places = ['hosts', 'kubernetes', 'github', 'gitlab'] as const;
+
+/** The settings of a service's file. A definition cannot name a file on the host. */
+export const serviceFileKeys: readonly string[] = fileKeys.filter((key) => key !== 'template_file');
 
 /**
  * Parses the definition of the service `name`.
@@ -119,6 +122,8 @@ function parseVariable(name: string, setting: Setting): DeclaredSource {
   if (!variableNamePattern.test(name) || name.length > variableNameLengthMax)
     setting.fail(`must be named with up to ${variableNameLengthMax} letters, digits and _, and no leading digit`);
   const [path = '', field] = setting.asText(/^[^#]+(#[^#\s\p{Cc}]+)?$/u, 'PATH or PATH#FIELD').split('#');
+  if (!path.includes('/'))
+    setting.fail('must be the path of a secret, such as secret/shop/orders; literal values are not supported');
   if (field !== undefined && isReservedVariable(name))
     setting.fail('is a reserved variable, because it can make a program load other code; choose another name');
   return { keyPath: ['env', name], path, source: { kind: 'secret', path: requireExactPath(path, setting) }, field };
@@ -135,6 +140,7 @@ function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: Retu
   for (const [name, file] of files) {
     if (taken.has(name)) file.fail('is a file that the agent writes itself; choose another name');
     if (file.isMapping) file.get('template_file').optional?.fail('is not available to a service; use template');
+    file.allowKeys(serviceFileKeys);
   }
 }
 

@@ -39,6 +39,8 @@ export function narrowPkiRole(named: JsonObject, { dns, ips, uris }: Certificate
     allow_subdomains: false,
     allow_glob_domains: false,
     allow_any_name: false,
+    allow_wildcard_certificates:
+      named['allow_wildcard_certificates'] !== false && dns.some((name) => name.includes('*')),
     allow_localhost: false,
     allowed_domains_template: false,
     cn_validations: ['hostname'],

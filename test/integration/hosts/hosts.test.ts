@@ -261,7 +261,7 @@ describe('over time', () => {
     expect(await node.data('GET', 'sys/hosts?group=late')).toEqual({ hosts: [], next: '' });
     expect((await node.call('GET', 'identity/entity/name/host-unused')).status).toBe(404);
     expect(await isValid(token)).toBe(false);
-    expect(await findHost(node, 'running')).toMatchObject({ state: 'enrolled' });
+    expect(await findHost(node, 'running')).toMatchObject({ state: 'silent' });
   });
 
   test("a removal's block is deleted when no SVID of the host can be valid", async () => {

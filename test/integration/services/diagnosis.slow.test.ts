@@ -11,6 +11,7 @@ import {
   createTeam,
   job,
   jobClaims,
+  jobIssuerConfig,
   logInAsJob,
   logInOnHost,
   manageServices,
@@ -130,7 +131,10 @@ describe('check', () => {
     ['the only host is contained', ({ admin }) => contain(admin, 'host:web-1'), 'failed place web: contained: web-1$'],
     ['one of two hosts is contained', ({ admin }) => enrollHost(admin, 'web-2', [{}]).then(() => contain(admin, 'host:web-2')), 'warning place web: contained: web-2$'],
     ['an agent fails', ({ host }) => report(host, [{ ready: false, error: 'no space left' }]), 'failed place web-1: .*no space left'],
-    ['an agent has an old definition', ({ team }) => team.write(path, { ...orders, peers: [] }), 'warning place web-1: .*version 1 .* version 2'],
+    ['an agent has an old definition', ({ team }) => team.write(path, { ...orders, peers: [] }), 'warning place web-1: as of .*s ago, .*not yet reported version 2'],
+    ['an error is older than the definition', ({ host, team }) => report(host, [{ ready: false, error: 'old' }]).then(() => team.write(path, { ...orders, peers: [] })), 'warning place web-1: .*not yet reported version 2[^:]*$'],
+    ['an agent cannot read the new definition', ({ host, team }) => team.write(path, { ...orders, peers: [] }).then(() => report(host, [{ version: 0, ready: false, error: 'new' }])), 'failed place web-1: .*new$'],
+    ['the service was denied', ({ host }) => logInOnHost(host, 'web', 'shop-orders').then((service) => service.call('GET', 'flat/a')), 'warning denial flat/a: read was refused .*s ago: .*policy'],
     ['the login mount has no audience', ({ admin }) => admin.write('auth/spiffe/config', { audience: [] }), 'failed login .*no audience'],
     ['the login mount has another source', ({ admin }) => admin.write('auth/spiffe/config', { mount: 'absent' }), 'failed login .*no trust bundle'],
     ['the service is contained', ({ admin }) => contain(admin, 'spiffe-id:spiffe://example.org/service/shop-orders'), 'failed login .*contained', 'failed identity .*contained'],
@@ -185,11 +189,14 @@ describe('check', () => {
     const observer = await admin.grant('observer', rule('sys/services/*', 'read'));
     const pipeline = await admin.grant('pipeline', rule('sys/services/*', 'read') + rule('secret/subkeys/*', 'read'));
     expect((await findStep(pipeline))?.field_names).toEqual(['key', 'other']);
+    expect((await findStep(pipeline))?.message).toBe('the secret exists, and has "key", "other"');
+    expect((await findStep(observer))?.message).toBe('the secret exists, and has "key"');
     await admin.write('secret/data/shop/orders', { data: { other: 'a' } });
     const missing = { mount: 'secret', path: 'shop/orders', fields: ['key'] };
     expect(await findStep(team)).toMatchObject({
       missing_secret: missing,
       field_names: ['other'],
+      message: 'the secret has no field "key"; it has "other"',
       next_step: 'lockstep kv patch secret/shop/orders key=VALUE',
     });
     expect(JSON.stringify(await readCheck(observer))).not.toContain('other');
@@ -217,6 +224,20 @@ describe('check', () => {
     await database.query(`CREATE ROLE app LOGIN ADMIN "${database.admin.username}"`);
     await admin.write('database/static-roles/app', { db_name: 'main', username: 'app', rotation_period: '2000h' });
     expect(await listProblems(admin)).toHaveLength(lasting.length);
+  });
+
+  test.each([
+    [{ ref: 'refs/heads/dev' }, 'claim "ref" is "refs/heads/dev", and the role allows "refs/heads/main"'],
+    [{ aud: 'vault' }, 'claim "aud" is "vault", and the role allows ["lockstep"]'],
+    [{ iss: 'other' }, 'claim "iss" is "other", and the auth method allows "ci"'],
+  ])('warns of a login with %o until the definition changes, and tells the job no value', async (claims, reason) => {
+    const { admin, team } = await createShop();
+    await admin.write('auth/jwt/config', { ...jobIssuerConfig, bound_issuer: 'ci' });
+    const login = logInAsJob(admin, 'shop-web', { ...jobClaims, iss: 'ci', ...claims });
+    await expect(login).rejects.toThrow(/^(?!.*allows).*error validating/s);
+    expect(await listProblems(team, 'shop-web')).toEqual([expect.stringContaining(`s ago: ${reason}`)]);
+    await team.write('sys/services/shop-web', { owner: 'shop', runs_on: job });
+    expect(await listProblems(team, 'shop-web')).toEqual([]);
   });
 
   test('runs only the given kinds of steps', async () => {
@@ -299,7 +320,7 @@ describe('status', () => {
       { kind: 'pod', name: 'web-abc' },
     ]);
     expect(await listDenials(team, 'shop-pod')).toEqual([`web-abc: read secret/shop/new: ${undeclared}`]);
-    expect(await listProblems(team, 'shop-pod')).toEqual([]);
+    expect(await listProblems(team, 'shop-pod')).toEqual([expect.stringMatching(/^warning denial secret.shop.new/)]);
   });
 
   test("keeps a token's denial through a flood of failed logins, and says that some are missing", async () => {
@@ -355,9 +376,17 @@ test("follows a real agent from a missing secret to its delivery, and shows no d
 
 // This test moves the clock, so it comes last.
 test('a check reports a host that has stopped reporting, and then an expired CA', async () => {
-  const admin = root.in((await createShop()).admin.namespace);
-  node.advance(31 * 60_000);
-  expect(await listProblems(admin)).toEqual(['failed place web: no report for 30 minutes: web-1']);
+  const shop = await createShop();
+  const admin = root.in(shop.admin.namespace);
+  node.advance(5 * 60_000);
+  await report(shop.host, [{}]);
+  node.advance(11 * 60_000);
+  expect((await readCheck(admin)).steps).toContainEqual(
+    expect.objectContaining({ result: 'ok', message: 'named by the agent on web-1, as of 11m ago' }),
+  );
+  node.advance(60_000);
+  expect(await listProblems(admin)).toEqual(['failed place web: no report for 12m: web-1']);
+  expect((await readStatus(admin)).instances).toMatchObject([{ state: 'silent', report: { ready: false } }]);
   node.advance(721 * 3_600_000);
   expect(await listProblems(admin)).toContainEqual(expect.stringMatching(/^failed certificate .*expired/));
 });

@@ -6,6 +6,10 @@ const issuer = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
 export const job = { github: { repository: 'acme/shop', branch: 'main' } } as const;
 export const jobClaims = { repository: 'acme/shop', ref: 'refs/heads/main' } as const;
+export const jobIssuerConfig: { readonly [name: string]: unknown } = {
+  jwt_validation_pubkeys: [issuer.publicKey.export({ type: 'spki', format: 'pem' })],
+  jwt_supported_algs: ['ES256'],
+};
 
 export const rule = (path: string, capabilities: string, more = ''): string =>
   `path "${path}" {\n capabilities = ${JSON.stringify(capabilities.split(' '))}\n ${more}\n}\n`;
@@ -20,10 +24,7 @@ export async function prepareNamespace(admin: Session): Promise<void> {
   const domain = { trust_domain: 'example.org' };
   await admin.write('spiffe/config', { ...domain, jwt_signing_algorithm: 'ES256' });
   await admin.write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: 'lockstep' });
-  await admin.write('auth/jwt/config', {
-    jwt_validation_pubkeys: [issuer.publicKey.export({ type: 'spki', format: 'pem' })],
-    jwt_supported_algs: ['ES256'],
-  });
+  await admin.write('auth/jwt/config', jobIssuerConfig);
   await admin.write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
   await admin.write('pki/roles/web', {
     allowed_domains: ['example.com'],

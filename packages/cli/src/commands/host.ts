@@ -1,14 +1,14 @@
 import { type Address, parseAddress } from '@lockstep/client/addresses';
-import type { JsonObject } from '@lockstep/client/client';
-import type { EnrolledHost, HostInvitation, HostList } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/contract/service-reports';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { Command } from 'commander';
-import type { ApiClient } from '../api.ts';
+import { decodeReport } from '../access/read-report.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { type EnrollmentToken, encodeEnrollmentToken } from '../hosts/enrollment-token.ts';
 import { describeTrust } from '../hosts/token-trust.ts';
 import { formatJson, formatPrintable } from '../output.ts';
+import { listHosts } from '../services/requests.ts';
 import { defaultPort, isSameAddress } from '../token-source.ts';
 
 interface HostOptions {
@@ -54,9 +54,7 @@ async function inviteHost(session: CommandSession, name: string, options: HostOp
   const given = options.hostAddress?.map(requireAddress);
   const own = requireAddress(settings.address);
   const trust = await describeTrust(settings, own);
-  const invitation = decodeReport<HostInvitation>(
-    (await api.call('write', getGroupPath(options, 'invite'), { name })).data,
-  );
+  const invitation = decodeReport<HostInvitation>(await api.call('write', getGroupPath(options, 'invite'), { name }));
   const token = encodeEnrollmentToken({
     regions: given === undefined ? selectRegions(invitation, own) : [['', given.map(({ text }) => text)]],
     namespace: api.namespace.slice(0, -1),
@@ -84,13 +82,7 @@ function selectRegions({ members }: HostInvitation, own: Address): EnrollmentTok
 }
 
 async function printHosts({ api, format, terminal }: CommandSession, { group = '' }: HostOptions): Promise<void> {
-  const hosts: EnrolledHost[] = [];
-  let after = '';
-  do {
-    const page = await readHosts(api, { group, after });
-    hosts.push(...page.hosts);
-    after = page.next > after ? page.next : '';
-  } while (after !== '');
+  const hosts = await listHosts(api.forLookup(), { group });
   if (format === 'json') return terminal.print(formatJson(hosts));
   if (hosts.length === 0)
     return terminal.printError('No hosts. To add one, run: lockstep host invite -group GROUP NAME\n');
@@ -119,7 +111,7 @@ async function removeHost(
   name: string,
   options: HostOptions,
 ): Promise<void> {
-  const group = options.group ?? (await readHosts(api, { name })).hosts.find((host) => host.name === name)?.group;
+  const group = options.group ?? (await listHosts(api.forLookup(), { name })).find((host) => host.name === name)?.group;
   if (group === undefined)
     throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
   const { data } = await api.call('write', getGroupPath({ group }, 'remove'), { name });
@@ -128,10 +120,6 @@ async function removeHost(
       ? formatJson(data)
       : `Success! Removed ${name}. Its tokens are refused, and its leases and certificates are being revoked.\n`,
   );
-}
-
-async function readHosts(api: ApiClient, query: JsonObject): Promise<HostList> {
-  return decodeReport<HostList>((await api.forLookup().call('read', 'sys/hosts', query)).data);
 }
 
 function getGroupPath({ group = '' }: HostOptions, action: string): string {
@@ -145,9 +133,4 @@ function requireAddress(text: string): Address {
   } catch (error) {
     throw error instanceof TypeError ? createLocalError(error.message) : error;
   }
-}
-
-function decodeReport<T extends JsonObject>(data: JsonObject | undefined): T {
-  if (data === undefined) throw new CliError(remoteErrorExitCode, 'the response has no data');
-  return data as T;
 }

@@ -1,7 +1,7 @@
-import { fileKeys } from '@lockstep/agent/config/parse-files';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { namePattern } from '@lockstep/service/names';
+import { serviceFileKeys } from '@lockstep/service/parse-definition';
 import type { ApiClient } from '../api.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -30,7 +30,6 @@ const places = {
   github: repository,
   gitlab: repository,
 };
-const serviceFileKeys = fileKeys.filter((key) => key !== 'template_file');
 const service = {
   type: 'object',
   additionalProperties: false,

@@ -1,7 +1,8 @@
+import { formatCount } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
-import { checkService, listServices, mapServices } from '../services/requests.ts';
+import { checkService, listHosts, listServices, mapServices } from '../services/requests.ts';
 import { createOkFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** Each service takes one request. */
@@ -11,7 +12,7 @@ const reportedServicesMax = 10;
 
 /**
  * Reports the services of the root namespace that the token can read and that have drifted: a derived object was edited,
- * the owner has lost a need, or a PKI role has become narrower than its copy.
+ * the owner has lost a need, or a PKI role has become narrower than its copy. Also reports silent hosts.
  */
 export async function checkServices(api: ApiClient): Promise<readonly DoctorFinding[]> {
   try {
@@ -20,6 +21,7 @@ export async function checkServices(api: ApiClient): Promise<readonly DoctorFind
     const omitted = findings.length - reportedServicesMax;
     const rest = `only the first ${checkedServicesMax} services were checked; lockstep drift checks all in a file`;
     return [
+      ...(all.some(({ runs_on: place }) => 'hosts' in place) ? await checkHosts(api) : []),
       ...findings.slice(0, reportedServicesMax),
       ...(omitted > 0
         ? [createWarningFinding(`${omitted} more services need attention`, 'fix those above, and run doctor again')]
@@ -31,6 +33,15 @@ export async function checkServices(api: ApiClient): Promise<readonly DoctorFind
     const message = `the services were not checked: ${formatPrintable(error.message)}`;
     return error.status === 404 ? [] : [createWarningFinding(message, 'lockstep service list')];
   }
+}
+
+async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
+  const hosts = await listHosts(api).catch((error: unknown) => {
+    if (!(error instanceof CliError) || error.status !== 403) throw error;
+  });
+  const silent = hosts?.filter(({ state }) => state === 'silent') ?? [];
+  const message = `${formatCount(silent.length, 'host')} stopped reporting, such as ${silent[0]?.name}`;
+  return silent.length === 0 ? [] : [createWarningFinding(formatPrintable(message), 'lockstep host list')];
 }
 
 async function diagnose(api: ApiClient, name: string): Promise<readonly DoctorFinding[]> {

@@ -7,6 +7,7 @@ import type {
   ServiceStatus,
 } from '@lockstep/contract/service-reports';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatAge } from '@lockstep/service/format-age';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 import { formatPrintable, formatTable } from '../output.ts';
 import type { ListedService } from './requests.ts';
@@ -57,10 +58,17 @@ export function formatCheck({ name, ok, steps }: ServiceCheck): string {
   ]);
   const first = steps.find(({ result }) => result === 'failed');
   const warnings = steps.filter(({ result }) => result === 'warning').length;
+  const doubt = `may not work as declared: no step failed, but the check has ${formatCount(warnings, 'warning')}`;
   const verdict = ok
-    ? [`${name} has all that it needs${warnings === 0 ? '' : `, with ${formatCount(warnings, 'warning')}`}.`]
+    ? [`${name} ${warnings === 0 ? 'has all that it needs' : doubt}.`]
     : [`${name} fails first at ${first?.kind} ${first?.subject}: ${first?.message}`, `Next step: ${first?.next_step}`];
   return `${formatLines(lines)}\n${formatLines(verdict)}`;
+}
+
+function formatAgent({ report, report_age_seconds: age = 0, state = 'enrolled' }: ServiceInstance): string {
+  if (report === undefined) return '';
+  const readiness = report.ready ? 'ready' : 'not ready';
+  return `${state === 'enrolled' ? readiness : state}, version ${report.version}, as of ${formatAge(age)} ago`;
 }
 
 export function formatStatus({ name, version, instances, credentials, denials, notes }: ServiceStatus): string {
@@ -69,8 +77,7 @@ export function formatStatus({ name, version, instances, credentials, denials, n
     Kind: ({ kind }: ServiceInstance) => kind,
     Name: (instance: ServiceInstance) => instance.name,
     'Last seen (UTC)': ({ last_seen_time: time }: ServiceInstance) => formatTime(time) || 'never',
-    Agent: ({ report }: ServiceInstance) =>
-      report === undefined ? '' : `${report.ready ? 'ready' : 'not ready'}, version ${report.version}`,
+    Agent: formatAgent,
   };
   const listDetails = ({ report, received }: ServiceInstance): readonly string[] => [
     ...(report?.error ? [`error: ${report.error}`] : []),

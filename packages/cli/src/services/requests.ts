@@ -1,4 +1,6 @@
 import type {
+  EnrolledHost,
+  HostList,
   Service,
   ServiceCheck,
   ServiceCheckStep,
@@ -34,6 +36,21 @@ export async function listServices(api: ApiClient, limit = Infinity): Promise<re
     if (page.length < servicesPerPage) break;
   }
   return services;
+}
+
+/** Lists all hosts of the namespace that match `filter`. */
+export async function listHosts(
+  api: ApiClient,
+  filter: { readonly group?: string; readonly name?: string } = {},
+): Promise<readonly EnrolledHost[]> {
+  const hosts: EnrolledHost[] = [];
+  let after = '';
+  do {
+    const page = decodeReport<HostList>(await api.call('read', 'sys/hosts', { ...filter, after }));
+    hosts.push(...page.hosts);
+    after = page.next > after ? page.next : '';
+  } while (after !== '');
+  return hosts;
 }
 
 export async function readService(api: ApiClient, name: string): Promise<Service> {

@@ -1,5 +1,5 @@
 import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
-import { enrollHost } from '@lockstep/test/integration/services/diagnosis.fixture';
+import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
 import {
   createTeam,
   job,
@@ -71,7 +71,7 @@ test('check names the first missing piece and the next step, and exits with 0 on
   expect([passed.code, JSON.parse(passed.out).ok]).toEqual([0, true]);
   expect(await lockstep('service check shop-absent')).toMatchObject({
     code: 1,
-    err: expect.stringContaining('does not exist'),
+    err: expect.stringMatching(/does not exist.*lockstep service list/s),
   });
 });
 
@@ -92,6 +92,32 @@ test("prints no control character of an agent's report", async () => {
   for (const action of ['check', 'status'])
     expect((await lockstep(`service ${action} shop-host`)).out).toMatch(/: a.?\[2Jb.ok owner\n/);
   expect((await lockstep('service status shop-host')).out).not.toContain('\u001b');
+});
+
+test('check does not say that a service has all that it needs while its agent reports an error', async () => {
+  await team.write('sys/services/shop-api', { owner: 'shop', runs_on: { hosts: 'wbe' } });
+  expect((await lockstep('service check shop-api')).out).toMatch(/Next step: check runs_on.hosts/);
+  await team.write('sys/services/shop-api', { owner: 'shop', runs_on: { hosts: 'web' } });
+  const host = await enrollHost(root, 'web-2', []);
+  await report(host, [{ name: 'shop-api', version: 2, error: 'reload failed' }]);
+  expect((await lockstep('service check shop-api')).out).toMatch(
+    /\nshop-api may not work as declared: no step failed, but the check has 1 warning.\n$/,
+  );
+});
+
+test.each([
+  ['orders.example.com', false],
+  ['*.example.com', true],
+])('the role for %s allows a wildcard: %s', async (name, isAllowed) => {
+  await team.write('sys/services/shop-tls', { ...orders, files: { tls: { ...tls, common_name: name } } });
+  const service = await logInAsJob(root, 'shop-tls');
+  const issue = (names: { readonly [field: string]: string }) =>
+    service.status('POST', 'pki/issue/service-shop-tls', { common_name: name, ...names });
+  expect((await issue({ common_name: '*.example.com' })) === 200).toBe(isAllowed);
+  for (const field of ['common_name', 'alt_names'])
+    expect(await issue({ [field]: '*.orders.example.com' })).toBeOneOf([400, 403]);
+  expect(await root.read('data.allow_wildcard_certificates', 'pki/roles/service-shop-tls')).toBe(isAllowed);
+  await team.send('DELETE', 'sys/services/shop-tls');
 });
 
 test('delete asks on a terminal, also if the token cannot check the impact', async () => {
@@ -212,4 +238,13 @@ describe('compare', () => {
       'shop-orders field secret/shop/orders#debug',
     ]);
   });
+});
+
+// This test moves the clock, so it comes last.
+test('status, host list and doctor show a host that has stopped reporting', async () => {
+  expect((await lockstep('service status shop-api')).out).toMatch(/web-2 .* ready, version 2, as of \d+s ago/);
+  node.advance(13 * 60_000);
+  expect((await lockstep('service status shop-api', root)).out).toMatch(/web-2 .* silent, version 2, as of 1\dm ago/);
+  expect((await lockstep('host list', root)).out).toMatch(/web-2 +web +silent .* shop-api \(not ready\)/);
+  expect((await lockstep('doctor', root)).out).toMatch(/warning +2 hosts stopped reporting, such as web-1/);
 });

@@ -26,6 +26,8 @@ export type RecordedServiceDenial = {
   readonly reason: string;
 };
 
+export const missingSecretReason = 'the secret does not exist or is deleted';
+
 interface FailedRequest {
   readonly request: ScopedRequest;
   readonly error: unknown;
@@ -60,8 +62,7 @@ function explainRefusal(
   { code, subcode, message }: LockstepError,
   isInOwnNamespace: boolean,
 ): string | undefined {
-  if (code === 'not-found' && operation === 'read' && !path.startsWith('sys/'))
-    return 'the secret does not exist or is deleted';
+  if (code === 'not-found' && operation === 'read' && !path.startsWith('sys/')) return missingSecretReason;
   if (code !== 'denied') return undefined;
   if (!isInOwnNamespace) return "the request was sent to another namespace than the service's";
   return subcode === 'policy' ? "the service's policy does not allow this path" : truncate(message);

@@ -127,6 +127,7 @@ describe('plan and apply', () => {
   });
 
   test.each([
+    ['env: { PORT: 8080 }', ':23: service "shop-orders": env.PORT must be the path of a secret'],
     ['env: { API: secret/shop/* }', ':23: service "shop-orders": env.API must name one secret'],
     ['env: { API: secret/bank/key }', /:23: .*"shop-orders": env.API needs "read" on "secret\/data\/bank\/key"/],
     ['env: { API: vault/shop/key }', /:23: .*"shop-orders": env.API .* no secrets engine is mounted/],
@@ -219,7 +220,7 @@ describe('a team member', () => {
   test.each([
     ['shop-bank', { ...orders, env: { API: 'secret/bank/key' } }, 'env.API needs "read" on "secret/data/bank/key"'],
     ['shop-bank', { ...orders, owner: 'bank' }, 'you are not a member'],
-    ['bank', orders, 'permission denied'],
+    ['bank', orders, 'do not allow this request on sys/services/bank'],
   ])('changes nothing if %s is refused', async (name, definition, reason) => {
     const { lockstep, exists, logInMember } = await openNamespace(example);
     const file = { secrets, services: { 'shop-cart': cart, [name]: definition } };

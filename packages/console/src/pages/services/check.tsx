@@ -15,10 +15,11 @@ export function CheckResult({ check: { steps }, onChange }: CheckResultProps): J
   const first = steps.find(({ result }) => result === 'failed');
   const passed = steps.filter(({ result }) => result === 'ok');
   const others = steps.filter((step) => step.result !== 'ok' && step !== first);
+  const warnings = others.length === 0 ? '' : `, but has ${formatCount(others.length, 'warning')}`;
   return (
     <section class="check-result" aria-label="Check">
       <div class={first === undefined ? 'verdict' : 'verdict no'} role="status">
-        <strong>{first === undefined ? 'The check found nothing missing' : 'The check failed'}</strong>
+        <strong>{first === undefined ? `The check found nothing missing${warnings}` : 'The check failed'}</strong>
         {first === undefined ? null : <StepText step={first} onChange={onChange} />}
       </div>
       <StepList label="Other problems" steps={others} onChange={onChange} />
@@ -65,6 +66,7 @@ const kindLabels: Record<ServiceCheckStep['kind'], string> = {
   database: 'Database role',
   certificate: 'Certificate',
   peer: 'Peer',
+  denial: 'Denial',
 };
 
 function StepText({ step, onChange }: { readonly step: ServiceCheckStep; readonly onChange: () => void }): JSX.Element {

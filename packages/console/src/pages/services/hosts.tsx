@@ -21,7 +21,7 @@ const columns: Columns<EnrolledHost> = {
   Group: ({ group }) => group,
   Services: ({ services }) => <HostServices reports={services} />,
   Agent: ({ agent_version: version }) => version,
-  'Last contact': ({ last_contact_time: time }) => <LastContact time={time} isExpected />,
+  'Last contact': ({ last_contact_time: time, state }) => <LastContact time={time} isSilent={state === 'silent'} />,
 };
 
 export function HostsPage(): JSX.Element {
@@ -74,17 +74,13 @@ function HostServices({ reports }: { readonly reports: readonly HostServiceRepor
   );
 }
 
-/** The recorded contact of a running agent is at most 20 minutes old. */
-const silenceMs = 30 * 60_000;
-
-/** Shows the time of the last contact. `isExpected` is true for a host, whose agent reports regularly. */
-export function LastContact(props: { readonly time: string | null; readonly isExpected: boolean }): JSX.Element {
-  const { time, isExpected } = props;
+export function LastContact(props: { readonly time: string | null; readonly isSilent: boolean }): JSX.Element {
+  const { time, isSilent } = props;
   if (time === null) return <>never</>;
   return (
     <>
       <RelativeTime time={time} />
-      {isExpected && Date.now() - Date.parse(time) > silenceMs ? <p class="muted caution">report overdue</p> : null}
+      {isSilent ? <p class="muted caution">report overdue</p> : null}
     </>
   );
 }

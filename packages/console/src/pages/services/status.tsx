@@ -56,7 +56,7 @@ export function Instances({ service: { runs_on: place }, status }: StatusProps):
           </p>
         ))
       ),
-    'Last contact': ({ last_seen_time: time, report }) => <LastContact time={time} isExpected={report !== undefined} />,
+    'Last contact': ({ last_seen_time: time, state }) => <LastContact time={time} isSilent={state === 'silent'} />,
   };
   return (
     <>

@@ -9,10 +9,10 @@ export const hostsPerPageMax = 250;
 /** Maximum addresses in an invitation, which a user copies. */
 export const invitationMembersMax = 16;
 
-/** An unchanged report is stored only after this time. 10,000 hosts, which report every 5 minutes, cause 11 writes a second. */
-export const contactResolutionMs: number = 14 * 60_000;
-/** Time without a stored report after which a host has certainly missed several. */
-export const hostSilenceMs: number = 30 * 60_000;
+/** An unchanged report is stored only after this time. 10,000 hosts, which report every 5 minutes, cause 33 writes a second. */
+export const contactResolutionMs: number = 4 * 60_000;
+/** Time without a stored report after which a host is silent: it has missed two. */
+export const hostSilenceMs: number = 12 * 60_000;
 /** A host may store `burst` changed reports at once, and then one for each interval. */
 export const reportRate = { intervalMs: 30_000, burst: 10 } as const;
 /** Maximum services in a report. A host group has no more. */

@@ -21,9 +21,10 @@ import type { StateReader } from '../../request/host-interfaces.ts';
 import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../access/credentials.ts';
 import { getStore } from '../containment/store.ts';
+import { hostSilenceMs } from './limits.ts';
 
 type Reader = Pick<StateReader, 'state'>;
-type ScopedCall = Pick<Call, 'namespace'>;
+type ScopedCall = Pick<Call, 'namespace' | 'now'>;
 
 /** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
 export async function* scanGroupHosts(
@@ -37,7 +38,7 @@ export async function* scanGroupHosts(
   const prefix = group === '' ? hostPrefix : groupHostsPrefix(group);
   for await (const key of scanKeys(state, prefix, `${prefix}${after}\0`)) {
     const stored = readHost(state, key.slice(prefix.length));
-    if (stored !== undefined) yield formatHost(host, scope, stored);
+    if (stored !== undefined) yield formatHost(host, scope, stored, call.now);
   }
 }
 
@@ -50,7 +51,7 @@ export async function listHosts(
     const scope = getCallScope(call);
     const stored = readHost(getScanState(host, scope.mounts.identity), name);
     const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group);
-    return { hosts: isSelected ? [formatHost(host, scope, stored)] : [], next: '' };
+    return { hosts: isSelected ? [formatHost(host, scope, stored, call.now)] : [], next: '' };
   }
   const hosts: EnrolledHost[] = [];
   for await (const one of scanGroupHosts(host, call, group, after)) {
@@ -68,16 +69,19 @@ export function listHostPrincipals(host: Reader, scope: Scope, stored: StoredHos
   ];
 }
 
-function formatHost(host: Reader, scope: Scope, stored: StoredHost): EnrolledHost {
+function formatHost(host: Reader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
   const json = readHostReportJson(getScanState(host, scope.mounts.identity), stored.name);
   const report: HostReport = json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
+  const state = readHostState(host, scope, stored);
+  const isSilent = nowMs - stored.contactMs >= hostSilenceMs;
   return {
     name: stored.name,
     group: stored.group,
     entity_id: findHostEntityId(getScanState(host, scope.mounts.identity), stored),
-    state: readHostState(host, scope, stored),
+    state: state === 'enrolled' && isSilent ? 'silent' : state,
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
-    ...report,
+    agent_version: report.agent_version,
+    services: report.services.map((service) => ({ ...service, ready: service.ready && !isSilent })),
   };
 }
 

@@ -34,7 +34,7 @@ export function isMemberOf(
 export function requireMembership(host: TokenVerifier, call: Call, service: string, owner: string): void {
   if (isMemberOf(host, getCallScope(call), requirePermissions(host, call), owner) || call.caller?.hasSudo === true)
     return;
-  const rule = `is the group "${owner}", and you are not a member; ask a member, or use a token with sudo on ${getServicePath(service)}`;
+  const rule = `is the group "${owner}", and you are not a member, or it does not exist; ask a member, or use a token with sudo on ${getServicePath(service)}`;
   throw new ServiceError(service, ['owner'], rule, 'denied');
 }
 

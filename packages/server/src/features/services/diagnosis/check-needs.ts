@@ -20,7 +20,7 @@ import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Visibility } from '../../access/reports/visibility.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
-import { fieldNamesLengthMax } from './limits.ts';
+import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 
 interface NeedContext extends ServiceContext {
@@ -86,15 +86,15 @@ function checkSecret({ visibility, scope }: NeedContext, call: Call, need: ReadN
   const paths = [need.apiPath, ...(need.kind === 'kv-v2' ? [`${need.mount}subkeys/${path}`] : [])];
   const isShown = names.join().length <= fieldNamesLengthMax && paths.some((one) => visibility.showsPath(scope, one));
   const shown = isShown ? { field_names: names } : {};
+  const listed = isShown ? names : need.fields;
+  const list = quoteAll(listed.slice(0, namedFieldsMax)) + (listed.length > namedFieldsMax ? ' and more' : '');
   if (fields.length > 0) {
     const add = need.kind === 'kv-v2' ? `lockstep kv patch ${need.path} ${values}` : `${put}, with its other fields`;
-    return { ...fail(`the secret has no field ${quoteAll(fields)}`, add), ...missing, ...shown };
+    const others = isShown && list !== '' ? `; it has ${list}` : '';
+    return { ...fail(`the secret has no field ${quoteAll(fields)}${others}`, add), ...missing, ...shown };
   }
   if (names.length === 0) return { ...warn('the secret has no fields', put), ...missing, ...shown };
-  return {
-    ...pass(`the secret exists${need.fields.length === 0 ? '' : `, and has ${quoteAll(need.fields)}`}`),
-    ...shown,
-  };
+  return { ...pass(`the secret exists${list === '' ? '' : `, and has ${list}`}`), ...shown };
 }
 
 function readSecretData(call: Call, path: string): JsonObject | 'missing' | 'deleted' {
@@ -118,7 +118,9 @@ async function checkDynamicRole({ host }: ServiceContext, call: Call, need: Read
   if (!areRequestedCallsAllowed(host))
     return fail(createExternalCallsPausedError().message, 'an operator must run lockstep lease resume');
   await requireWorkingConnection(call, role);
-  return pass('the role exists, and its database responds; only lockstep database try tests its statements');
+  return pass(
+    'the role exists, and its database responds; an operator can test its statements with lockstep database try',
+  );
 }
 
 function checkStaticRole(call: Call, need: ReadNeed): Finding {

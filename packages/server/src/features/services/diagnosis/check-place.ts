@@ -2,8 +2,8 @@
 import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
 import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/login-role';
-import { hostSilenceMs } from '../../hosts/limits.ts';
 import { openMount, type ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';
@@ -47,8 +47,7 @@ async function checkAuthMount(context: ServiceContext): Promise<Finding> {
 function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
   const invite = `lockstep host invite -group ${group} HOST, and then lockstep agent enroll on that host`;
   const naming = hosts.filter(({ report }) => report !== undefined);
-  const select = (condition: string): readonly GroupHost[] =>
-    naming.filter((host) => getCondition(host, call.now) === condition);
+  const select = (wanted: GroupHost['state']): readonly GroupHost[] => naming.filter(({ state }) => state === wanted);
   const [contained, revoked, disabled] = [select('contained'), select('revoked'), select('disabled')];
   const [silent, working] = [select('silent'), select('enrolled')];
   const conclude = working.length === 0 ? fail : warn;
@@ -63,19 +62,25 @@ function checkGroup({ service, call }: ServiceContext, group: string, hosts: rea
     return conclude(`the entity is disabled: ${nameHosts(disabled)}`, 'an operator must enable it, or remove the host');
   if (silent.length > 0)
     return conclude(
-      `no report for ${hostSilenceMs / 60_000} minutes: ${nameHosts(silent)}`,
+      `no report for ${formatReportAge(silent, call.now)}: ${nameHosts(silent)}`,
       'run lockstep agent status on each host, or lockstep host remove for one that is gone',
     );
-  if (working.length > 0) return pass(`named by the agent on ${nameHosts(working)}`);
-  if (!hosts.some(({ state }) => state === 'enrolled')) return fail('no host is enrolled in the group', invite);
+  if (working.length > 0)
+    return pass(`named by the agent on ${nameHosts(working)}, as of ${formatReportAge(working, call.now)} ago`);
+  if (!hosts.some(({ state }) => state === 'enrolled' || state === 'silent'))
+    return fail(
+      'no host is enrolled in the group',
+      `check runs_on.hosts in the definition; if it is right, an operator must run ${invite}`,
+    );
   return fail(
     'no agent in the group names the service',
-    `add "services: [${service.name}]" to the agent's file on a host, and reload the agent`,
+    `add ${service.name} under "services" in the agent's file on a host, and reload the agent`,
   );
 }
 
-function getCondition({ state, last_contact_time: time }: GroupHost, nowMs: number): string {
-  return state === 'enrolled' && !(Date.parse(time ?? '') > nowMs - hostSilenceMs) ? 'silent' : state;
+/** Returns the age of the oldest report. */
+function formatReportAge(hosts: readonly GroupHost[], nowMs: number): string {
+  return formatAge((nowMs - Math.min(...hosts.map(({ contactMs }) => contactMs))) / 1_000);
 }
 
 function nameHosts(hosts: readonly GroupHost[]): string {
@@ -86,22 +91,32 @@ function nameHosts(hosts: readonly GroupHost[]): string {
 /** Returns a step for each distinct problem that a working host's agent reports, with the failures first. */
 export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]): readonly ServiceCheckStep[] {
   const problems = hosts.flatMap((host) => {
-    const finding = getCondition(host, context.call.now) === 'enrolled' ? diagnoseAgent(context, host) : undefined;
+    const finding = host.state === 'enrolled' ? diagnoseAgent(context, host) : undefined;
     return finding === undefined ? [] : { host, finding };
   });
   return [...Map.groupBy(problems, ({ finding }) => finding.message).values()]
-    .flatMap((same): readonly ServiceCheckStep[] =>
-      same
-        .slice(0, 1)
-        .map(({ finding }) => ({ kind: 'place', subject: nameHosts(same.map(({ host }) => host)), ...finding })),
-    )
+    .flatMap((same): readonly ServiceCheckStep[] => {
+      const affected = same.map(({ host }) => host);
+      return same.slice(0, 1).map(({ finding }) => ({
+        kind: 'place',
+        subject: nameHosts(affected),
+        ...finding,
+        message: `as of ${formatReportAge(affected, context.call.now)} ago, ${finding.message}`,
+      }));
+    })
     .sort((a, b) => Number(b.result === 'failed') - Number(a.result === 'failed'))
     .slice(0, namedHostsMax);
 }
 
-function diagnoseAgent({ service: { version } }: ServiceContext, { report }: GroupHost): Finding | undefined {
+function diagnoseAgent(
+  { service: { version, updatedMs } }: ServiceContext,
+  { report, contactMs }: GroupHost,
+): Finding | undefined {
   if (report === undefined) return undefined;
   const nextStep = 'the agent retries by itself; if this remains, run lockstep agent status on the host';
+  // An error that was reported after the change counts, because it may be why the agent lacks the new version.
+  if (report.version < version && contactMs <= updatedMs)
+    return warn(`the host has not yet reported version ${version} of the definition`, 'check again in a minute');
   if (!report.ready)
     return fail(`the agent has not delivered the service: ${report.error || 'it is starting'}`, nextStep);
   if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);

@@ -11,6 +11,7 @@ import { checkIdentity, checkLogin, resolveLogin, type ServiceLogin } from './ch
 import { checkNeed, getStepKind } from './check-needs.ts';
 import { checkAgents, checkPlace } from './check-place.ts';
 import type { ServiceContext } from './context.ts';
+import { checkDenials, type MemberDenials } from './denials.ts';
 import { listGroupHosts } from './instances.ts';
 import { fail, pass, restoreDerived, warn } from './step.ts';
 
@@ -27,10 +28,15 @@ export const stepKinds: readonly Kind[] = [
   'database',
   'certificate',
   'peer',
+  'denial',
 ];
 
 /** Runs the steps of the given kinds. What the agents report comes last, because an earlier step usually has its cause. */
-export async function checkService(context: ServiceContext, kinds: ReadonlySet<Kind>): Promise<ServiceCheck> {
+export async function checkService(
+  context: ServiceContext,
+  kinds: ReadonlySet<Kind>,
+  denials: MemberDenials,
+): Promise<ServiceCheck> {
   const { host, call, service } = context;
   const wants = (...wanted: readonly Kind[]): boolean => wanted.some((kind) => kinds.has(kind));
   const drift = wants('owner', 'derived', 'certificate') ? await findDrift(host, call, service) : [];
@@ -44,6 +50,7 @@ export async function checkService(context: ServiceContext, kinds: ReadonlySet<K
     ...(wants('identity') ? await checkIdentity(context, login) : []),
     ...(await checkNeeds(context, login, kinds)).map((step) => withRoleDrift(step, drift)),
     ...checkPeers(context),
+    ...checkDenials(context, denials),
   ];
   const steps = [
     ...stepKinds.flatMap((kind) => found.filter((step) => step.kind === kind && wants(kind))),

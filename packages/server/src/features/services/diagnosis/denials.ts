@@ -2,19 +2,21 @@
 import { serviceFactVersion } from '@lockstep/contract/fact-version';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Call } from '@lockstep/contract/engine';
-import type { ServiceDenial } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep, ServiceDenial } from '@lockstep/contract/service-reports';
 import type { Consensus } from '@lockstep/core/port';
+import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/login-role';
 import { memberDiagnosticsTimeoutMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
 import { resolveKvPath } from '../../../request/kv-path.ts';
 import { getTenantId } from '../../../request/scope.ts';
-import { isRepetition, type ServiceDenialHistory } from '../../../request/service-denials.ts';
+import { isRepetition, missingSecretReason, type ServiceDenialHistory } from '../../../request/service-denials.ts';
 import { formatTime } from '../../access/reports/context.ts';
 import type { MemberQueries } from '../../cluster/member-queries.ts';
 import type { ServiceContext } from './context.ts';
 import type { GroupHost } from './instances.ts';
-import { reportedDenialsMax } from './limits.ts';
+import { recentDenialPeriodMs, reportedDenialsMax } from './limits.ts';
+import { warn } from './step.ts';
 
 /** The history of each member, or undefined for one that did not answer. */
 export type MemberDenials = readonly (ServiceDenialHistory | undefined)[];
@@ -43,6 +45,17 @@ export function defineDenialQuery(
     const outcomes = await query(consensus.status().members, () => request, signal, getTenantId(namespace));
     return outcomes.map((outcome) => (outcome.kind === 'denials' ? outcome : undefined));
   };
+}
+
+/** Warns of the latest recent denial under the current definition. A missing secret has a step of its own. */
+export function checkDenials(context: ServiceContext, members: MemberDenials): readonly ServiceCheckStep[] {
+  const { call, service } = context;
+  const sinceMs = Math.max(service.updatedMs, call.now - recentDenialPeriodMs);
+  const latest = formatDenials(context, members, [], new Set()).find(({ reason }) => reason !== missingSecretReason);
+  if (latest === undefined || Date.parse(latest.time) <= sinceMs) return [];
+  const age = formatAge((call.now - Date.parse(latest.time)) / 1_000);
+  const message = `${latest.operation} was refused ${age} ago: ${latest.reason}`;
+  return [{ kind: 'denial', subject: latest.path, ...warn(message, `lockstep service status ${service.name}`) }];
 }
 
 /** Merges the members' denials, newest first, and adds to `notes` if some may be missing. */

@@ -11,6 +11,8 @@ import { scannedHostsMax, scannedUsesMax } from './limits.ts';
 export interface GroupHost extends Omit<EnrolledHost, 'services'> {
   /** Undefined if the host's agent does not name the service. */
   readonly report: HostServiceReport | undefined;
+  /** The time of the last report, in milliseconds since the Unix epoch, or 0. */
+  readonly contactMs: number;
 }
 
 export interface BoundedList<T> {
@@ -24,7 +26,8 @@ export async function listGroupHosts({ host, call, service }: ServiceContext): P
   const items: GroupHost[] = [];
   for await (const { services, ...one } of 'hosts' in place ? scanGroupHosts(host, call, place.hosts) : []) {
     if (items.length === scannedHostsMax) return { items, isComplete: false };
-    items.push({ ...one, report: services.find(({ name }) => name === service.name) });
+    const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
+    items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
   }
   return { items, isComplete: true };
 }

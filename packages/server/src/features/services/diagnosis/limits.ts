@@ -10,6 +10,10 @@ export const scannedCredentialsMax = 30_000;
 export const reportedInstancesMax = 500;
 /** Maximum denials in a status. */
 export const reportedDenialsMax = 50;
+/** Period before a check in which a denial causes a warning. */
+export const recentDenialPeriodMs = 3_600_000;
+/** Maximum field names in the message of a step. */
+export const namedFieldsMax = 20;
 /** Maximum hosts that a check names for one problem. It counts the others. */
 export const namedHostsMax = 5;
 /** Maximum total length of the field names that a check returns for one secret. */

@@ -34,7 +34,9 @@ export function createServiceDiagnosisRoutes(
           const wanted = new Set(stepKinds.filter((kind) => fields.kinds.length === 0 || fields.kinds.includes(kind)));
           if (wanted.size < new Set(fields.kinds).size)
             throw fieldError('kinds', `must have only ${stepKinds.join(', ')}`);
-          return { reply: { data: await checkService(createServiceContext(host, call, fields.name), wanted) } };
+          const context = createServiceContext(host, call, fields.name);
+          const denials = wanted.has('denial') ? await queryDenials(call, fields.name) : [];
+          return { reply: { data: await checkService(context, wanted, denials) } };
         }),
     }),
     route({

@@ -43,7 +43,9 @@ export async function reportStatus(
   const { pods, ...credentials } = await countCredentials(context, notes);
   const place = service.definition.runs_on;
   const all =
-    'hosts' in place ? listHostInstances(hosts.items, activities) : [...listSharedInstance(place, activities), ...pods];
+    'hosts' in place
+      ? listHostInstances(hosts.items, activities, context.call.now)
+      : [...listSharedInstance(place, activities), ...pods];
   if (pods.length > 0) notes.add('The pods of a service account share one record of what they received.');
   if (all.length > reportedInstancesMax)
     notes.add(`Only ${reportedInstancesMax} of ${all.length} instances are listed.`);
@@ -90,13 +92,15 @@ async function readActivities(context: ServiceContext, notes: Set<string>): Prom
 function listHostInstances(
   hosts: readonly GroupHost[],
   activities: ReadonlyMap<string, Activity>,
+  nowMs: number,
 ): readonly ServiceInstance[] {
   return hosts
-    .flatMap(({ name, entity_id: entityId, last_contact_time: contact, report }): readonly ServiceInstance[] => {
+    .flatMap(({ name, entity_id: entityId, contactMs, state, report }): readonly ServiceInstance[] => {
       const activity = entityId === '' ? undefined : activities.get(entityId);
       if (report === undefined) return activity === undefined ? [] : [formatInstance('host', name, activity)];
-      const lastMs = Math.max(activity?.lastMs ?? 0, Date.parse(contact ?? '') || 0);
-      return [{ ...formatInstance('host', name, { ...activity, lastMs }), report }];
+      const lastMs = Math.max(activity?.lastMs ?? 0, contactMs);
+      const age = Math.max(0, Math.floor((nowMs - contactMs) / 1_000));
+      return [{ ...formatInstance('host', name, { ...activity, lastMs }), report, report_age_seconds: age, state }];
     })
     .sort((a, b) => Number(b.report?.ready === false) - Number(a.report?.ready === false));
 }
