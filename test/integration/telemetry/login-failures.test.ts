@@ -94,7 +94,11 @@ test('jwt: records the audience and the expiry, but not an unknown role name', a
   await write('auth/jwt/role/ci', { role_type: 'jwt', user_claim: 'sub', bound_audiences: ['lockstep'] });
   const logIn = (role: string, claims: Fields): Promise<Fields> =>
     failLogin('jwt/login', { role, jwt: signJwt(claims) });
-  expect(await logIn('ci', { aud: 'other' })).toMatchObject({ role: 'ci', user: 'job-1', ...because('audience') });
+  expect(await logIn('ci', { aud: 'other' })).toMatchObject({
+    role: 'ci',
+    user: 'job-1',
+    ...because('claim "aud" is "other", and the role allows ["lockstep"]'),
+  });
   expect(await logIn('ci', { exp: 1_000 })).toMatchObject({ role: 'ci', ...because('expired') });
   expect(await logIn(canary, {})).toMatchObject({ role: '', reason: 'role "…" could not be found' });
 });
