@@ -27,7 +27,8 @@ const nullableFields: Exceptions = {
   'a protocol defines the request, which stores no setting': /(?:acme\/\S+|callback|cluster\/(?:admit|gather)) \w+$/,
   'the key is checked before the fields, and the request stores no setting':
     /(?:break-glass|regions\/promote|time\/rewind) \w+$/,
-  'the name stands for the whole body': /(?:\{path\} (?:value|secret)|wrap values|details|cel\/\S+ request)$/,
+  'the name stands for the whole body':
+    /(?:\{path\} (?:value|secret)|wrap values|details|services\/\S+ body|cel\/\S+ request)$/,
 };
 
 /** Vault's fields that Lockstep may ignore, because they restrict nothing. */

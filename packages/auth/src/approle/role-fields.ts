@@ -4,6 +4,7 @@ import {
   type FieldValues,
   integerField,
   listField,
+  refuseNull,
   textField,
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
@@ -36,11 +37,13 @@ export const roleFields = {
     max: secretIdUsesMax,
   }),
   secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
-  alias_from_metadata: textField({
-    description:
-      "Key of the secret ID metadata whose value selects the login's entity, through the alias ROLE/VALUE. By default, all logins share the role ID's entity",
-    max: metadataKeyLengthMax,
-  }),
+  alias_from_metadata: refuseNull(
+    textField({
+      description:
+        "Key of the secret ID metadata whose value selects the login's entity, through the alias ROLE/VALUE. By default, all logins share the role ID's entity",
+      max: metadataKeyLengthMax,
+    }),
+  ),
   local_secret_ids: booleanField({
     immutable: 'always',
     description:

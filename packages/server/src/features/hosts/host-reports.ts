@@ -3,14 +3,14 @@ import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.gen
 import { readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, objectListField, textField } from '@lockstep/contract/fields';
+import { booleanField, integerField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { TokenVerifier } from '../../request/host-interfaces.ts';
 import { getStore } from '../containment/store.ts';
 import { contactResolutionMs, reportedErrorsMax, reportRate, servicesPerReportMax } from './limits.ts';
 
-export const reportFields = {
+export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
   services: objectListField({
     description: "The agent's services, each with name, version, ready and error",
@@ -22,7 +22,7 @@ export const reportFields = {
       error: textField({ description: "The agent's last error", default: '' }),
     },
   }),
-};
+});
 
 /** Returns the host that has logged in for the request's token. The token of one of its services does not count. */
 export function requireCallingHost(host: TokenVerifier, call: Call): StoredHost {

@@ -1,7 +1,7 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
-import { bodyField, booleanField, listField, objectField, refuseNull, textField } from '@lockstep/contract/fields';
+import { bodyField, booleanField, listField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { peersMax } from '@lockstep/service/limits';
 import { parseDefinition } from '@lockstep/service/parse-definition';
@@ -19,14 +19,16 @@ const name = textField({ description: 'Name of the service', required: true, max
 
 const writeFields = {
   name,
-  owner: textField({ description: 'Name of the identity group that owns the service' }),
-  runs_on: objectField({
-    description: 'Where the service runs: hosts, kubernetes, github or gitlab, and optionally mount',
+  ...refuseNulls({
+    owner: textField({ description: 'Name of the identity group that owns the service' }),
+    runs_on: objectField({
+      description: 'Where the service runs: hosts, kubernetes, github or gitlab, and optionally mount',
+    }),
+    env: objectField({ description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' }),
+    files: objectField({ description: "Maps a file's name to its source and format" }),
+    peers: listField({ description: 'Services that may call this one', max: peersMax }),
+    dry_run: booleanField({ description: 'Change nothing, and return the derived objects', default: false }),
   }),
-  env: objectField({ description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' }),
-  files: objectField({ description: "Maps a file's name to its source and format" }),
-  peers: listField({ description: 'Services that may call this one', max: peersMax }),
-  dry_run: refuseNull(booleanField({ description: 'Change nothing, and return the derived objects', default: false })),
   body: bodyField({ description: 'The definition. Any other key is an error' }),
 };
 
