@@ -6,9 +6,9 @@ const json: JSON & { rawJSON?(text: string): unknown; isRawJSON?(value: unknown)
 
 /** Parses JSON so that `JSON.stringify` reproduces numbers such as `1.10` and 64-bit integers as they were written. */
 export function parseExactJson(text: string): unknown {
-  return JSON.parse(text, (_key, value: unknown, { source }: { readonly source?: string } = {}) =>
-    typeof value === 'number' && source !== undefined && source !== String(value)
-      ? (json.rawJSON?.(source) ?? value)
+  return JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) =>
+    typeof value === 'number' && context?.source !== undefined && context.source !== String(value)
+      ? (json.rawJSON?.(context.source) ?? value)
       : value,
   );
 }
