@@ -46,7 +46,8 @@ export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'li
  * and the handler runs again.
  */
 export type Expectation =
-  | { readonly kind: 'unchanged'; readonly key: string; readonly version: number }
+  /** With `mountEntry`, `key` is the mount table, whose other entries may change. See `expectMountUnchanged`. */
+  | { readonly kind: 'unchanged'; readonly key: string; readonly version: number; readonly mountEntry?: string }
   | { readonly kind: 'absent'; readonly key: string }
   /** The counter at `key` (see counter.ts) is below `limit`. */
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };

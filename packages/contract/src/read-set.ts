@@ -39,10 +39,15 @@ export class ReadSet {
     for (const { mount, key } of stated)
       if (mount !== undefined && key !== undefined) this.#states.get(mount)?.versions.delete(key);
     const expects: (T | MountExpectation)[] = [...stated];
-    for (const [mount, { versions }] of this.#states) {
-      if (versions.size === 0) continue;
-      for (const [key, version] of versions) expects.push({ kind: 'unchanged', mount, key, version });
-      versions.clear();
+    for (const [mount, { versions, limits }] of this.#states) {
+      for (const [key, version] of versions) {
+        const limit = limits?.get(key);
+        expects.push(
+          limit === undefined ? { kind: 'unchanged', mount, key, version } : { kind: 'below', mount, key, limit },
+        );
+      }
+      if (versions.size > 0) versions.clear();
+      limits?.clear();
     }
     return expects;
   }
@@ -109,6 +114,17 @@ export function ignoreUpdates(state: ReadableState, _reason: string): ReadableSt
 }
 
 /**
+ * Lets the counter at `key` change before the commit, if it stays below `limit`. Unlike `Decision.expects`, this applies to
+ * the state of any mount.
+ */
+export function expectBelow(state: ReadableState, key: string, limit: number): void {
+  if (!(state instanceof TrackedState)) return;
+  state.version(key);
+  state.limits ??= new Map();
+  state.limits.set(key, Math.min(limit, state.limits.get(key) ?? limit));
+}
+
+/**
  * Returns the decision to delete records whatever they contain. It ignores conflicts, so a client that keeps updating a
  * record cannot prevent its deletion. Apply must accept the facts if the records are already gone.
  */
@@ -123,6 +139,8 @@ class TrackedState implements ReadableState {
   readonly versions = new Map<string, number>();
   /** Versions seen through `ignoreUpdates`. They apply only if the key is later read in full, or found deleted. */
   existing: Map<string, number> | undefined;
+  /** The bounds of counters, from `expectBelow`. */
+  limits: Map<string, number> | undefined;
 
   constructor(source: ReadableState) {
     this.source = source;

@@ -25,6 +25,7 @@ import {
 import { findMountableEngine, type MountableEngine } from './mountable-engine.ts';
 import { requireUnusedMountPath, requireMountPath, requirePathOutsideNamespaces } from './mount-path.ts';
 import { readMountTable } from './mount-table.ts';
+import { expectMountUnchanged } from './mount-expectation.ts';
 
 export interface EnableMountOptions {
   readonly class: EngineClass;
@@ -88,7 +89,9 @@ export function enableMount(
   };
   validateMountTtls(mount);
   validateSettingsForMountType(mount, config, available);
-  const decision: Decision<SystemFact> = { facts: [{ type: 'mountEnabled', ...mount }], reply: {} };
+  // The limit on a tenant's plugins depends on the whole table.
+  const expects = plugin === undefined ? [expectMountUnchanged(call, path)] : [];
+  const decision: Decision<SystemFact> = { facts: [{ type: 'mountEnabled', ...mount }], expects, reply: {} };
   return (plugin && plugins?.startAfter(call, mount, decision)) ?? decision;
 }
 
@@ -155,6 +158,7 @@ export function disableMount(
   if (mount === undefined) return { reply: {} };
   return {
     facts: mount.isClosing ? [] : [{ type: 'mountClosed', id: mount.id }],
+    expects: [expectMountUnchanged(call, path)],
     reply: {},
     effect: async (effectCall) => {
       await waitForUnmount(effectCall, mount);
@@ -204,7 +208,7 @@ export function tuneMount(
   if (mountRecordCodec.encode({ ...mount, ...fact }).length > mountRecordCodec.encode(mount).length)
     requireRoomInMountTable(call);
   validateSettingsForMountType(mount, config, available);
-  if (plugin === undefined) return { facts: [fact], reply: {} };
+  if (plugin === undefined) return { facts: [fact], expects: [expectMountUnchanged(call, mount.path)], reply: {} };
   const decision: Decision<SystemFact> = {
     facts: [fact, { type: 'mountPluginChanged', id: mount.id, plugin }],
     reply: {},

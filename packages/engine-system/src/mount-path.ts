@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Call } from '@lockstep/contract/engine';
 import type { MountTable } from './mount-table.ts';
 import { mountPathLengthMax } from './limits.ts';
+import type { MountRecord } from './facts.generated.ts';
 
 /** Paths reserved for the system. */
 const reserved: readonly string[] = ['sys/', 'auth/', 'cubbyhole/', 'identity/', 'audit/', 'root/'];
@@ -34,18 +35,24 @@ export function trimTrailingSlashes(path: string): string {
  * comparison is case-insensitive, like `deny` rules in policies.
  */
 export function requireUnusedMountPath(table: MountTable, path: string): void {
-  const folded = path.toLowerCase();
-  const overlaps = (other: string): boolean => {
-    const foldedOther = other.toLowerCase();
-    return folded.startsWith(foldedOther) || foldedOther.startsWith(folded);
-  };
-  const mount = table.all.find((one) => overlaps(one.path));
-  const taken = mount?.path ?? (path.startsWith('auth/') ? reservedAuthPaths : reserved).find(overlaps);
+  const mount = findOverlappingMount(table, path);
+  const taken =
+    mount?.path ?? (path.startsWith('auth/') ? reservedAuthPaths : reserved).find((other) => overlaps(path, other));
   if (taken === undefined) return;
   const hint = 'the previous mount is closing: it is removed once all its leases are revoked';
   // Scripts match on this message, so it must be the same as Vault's.
   const message = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
   throw new LockstepError('invalid-input', message, mount?.isClosing === true ? { hint } : {});
+}
+
+/** Returns a mount at, above or below `path`, ignoring case. */
+export function findOverlappingMount(table: MountTable, path: string): MountRecord | undefined {
+  return table.all.find((mount) => overlaps(path, mount.path));
+}
+
+function overlaps(path: string, other: string): boolean {
+  const [folded, foldedOther] = [path.toLowerCase(), other.toLowerCase()];
+  return folded.startsWith(foldedOther) || foldedOther.startsWith(folded);
 }
 
 /** Throws `invalid-input` if requests for a mount at `path` would go to a child namespace instead. */

@@ -1,5 +1,11 @@
-/** Maximum number of times that a request handler runs if its transaction keeps conflicting with concurrent writes. */
-export const transactionAttemptsMax = 8;
+/** Lifetime of a reservation, and so the longest time for which a failed node delays a write. Apply depends on it. */
+export const reservationLifetimeMs = 5_000;
+/** Maximum reservations in the cluster, which share one record. Apply depends on it. */
+export const reservationsMax = 128;
+/** Maximum reservations of one tenant, which leaves room for others. Apply depends on it. */
+export const reservationsPerTenantMax = 32;
+/** Maximum attempts to change the seal configuration. During a restore, every attempt fails. */
+export const sealChangeAttemptsMax = 8;
 /** Default request deadline. Longer than two elections and shorter than the 60 s timeout of Vault clients. */
 export const requestDeadlineMs = 30_000;
 

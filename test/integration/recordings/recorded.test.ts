@@ -170,7 +170,14 @@ describe('the set of recordings', () => {
     expect([...types].toSorted()).toEqual(['control', 'membership', 'noop', 'transactions']);
     const all = await transactions();
     const kinds = new Set(all.flatMap((transaction) => transaction.expects.map((expect) => expect.kind)));
-    expect([...kinds].toSorted()).toEqual(['absent', 'below', 'token-alive', 'unchanged', 'within-quotas']);
+    expect([...kinds].toSorted()).toEqual([
+      'absent',
+      'below',
+      'token-alive',
+      'unchanged',
+      'unreserved',
+      'within-quotas',
+    ]);
     const outcomes = all.flatMap(({ idempotency: remembered }) => remembered ?? []);
     expect(new Set(outcomes.map(({ isFromResult }) => isFromResult)).size).toBe(2);
   });

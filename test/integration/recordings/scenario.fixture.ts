@@ -45,6 +45,7 @@ import { serviceScenarioFacts } from './service-scenario.fixture.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
+import { reservationScenario } from './reservation-scenario.fixture.ts';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -123,6 +124,7 @@ export class BackwardCompatibilityScenario {
     });
     await this.#recordIdempotentWrites();
     await this.#recordConflicts();
+    for (const changes of reservationScenario) await this.#recordFacts(changes);
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });
     await this.#write('auth/token/create', { ttl: '5m', policies: ['reader'], display_name: 'over' });
     this.#node.clock.advance(idempotencyTtlMs + 60_000);

@@ -16,7 +16,7 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import type { Host } from '@lockstep/server/request/host';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   openRecordReplayNode,
   type RecordedRequest,
@@ -25,6 +25,8 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { hashKey } from '@lockstep/server/apply/reservations';
+import { reservationLifetimeMs, reservationsPerTenantMax } from '@lockstep/server/limits';
 
 type Data = NonNullable<RecordedRequest['data']>;
 
@@ -34,6 +36,9 @@ let rootToken: string;
 let runCount = 0;
 /** Runs once, after the reads of the probe's first run. */
 let interrupt: (() => Promise<unknown>) | undefined;
+
+/** Runs after the reads of each run of the probe. */
+let onEachRun: (() => Promise<unknown>) | undefined;
 
 const write = (path: string, data: Data = {}, token = rootToken): Promise<Reply> =>
   node.send({ operation: 'write', path, data, token });
@@ -46,9 +51,10 @@ const readers = {
   ignored: (_call: Call, host: Host) =>
     ignoreConflicts(host.state(rootNamespaceMounts.policy), 'a test').get(policyStorageKey('read')),
   nothing: () => undefined,
+  impossible: () => undefined,
 };
 
-/** A mount whose handlers read a key after an `await`, and state no expectation. Only its writes record a fact. */
+/** A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and only its writes record a fact. */
 function createProbeMount(host: Host): Host['features']['mounts'] {
   const fact = { type: 'valueStored', tokenId: 'probe', path: 'written', value: Buffer.from('{}') } as const;
   const routes = (['read', 'write'] as const).map((operation) =>
@@ -61,7 +67,9 @@ function createProbeMount(host: Host): Host['features']['mounts'] {
         await setImmediate();
         readers[reader as keyof typeof readers](call, host);
         if (++runCount === 1) await interrupt?.();
-        return { facts: operation === 'write' ? [fact] : [], reply: {} };
+        await onEachRun?.();
+        const expects = reader === 'impossible' ? [{ kind: 'unchanged', key: 'missing', version: 1 } as const] : [];
+        return { facts: operation === 'write' ? [fact] : [], expects, reply: {} };
       },
     }),
   );
@@ -142,6 +150,57 @@ describe('a handler that states no expectation', () => {
   });
 });
 
+describe('a request that keeps conflicting', () => {
+  const writePolicy = () => write('sys/policies/acl/read', { policy });
+  const listReservations = () => node.host.conflicts.reservations.read().reservations;
+  const keyHashes = [hashKey({ mount: rootNamespaceMounts.policy, key: policyStorageKey('read') })];
+
+  function interruptEachRun(change: typeof onEachRun): void {
+    [runCount, interrupt, onEachRun] = [0, undefined, change];
+    onTestFinished(() => void (onEachRun = undefined));
+  }
+
+  test('commits although its handler is slower than every competitor, and then lets them commit', async () => {
+    const competitors: Promise<Reply>[] = [];
+    interruptEachRun(async () => {
+      competitors.push(writePolicy());
+      await (listReservations().length === 0 ? competitors.at(-1) : write('kv/unrelated', { a: 1 }));
+    });
+    await write('probe/other');
+    expect(runCount).toBe(3);
+    await Promise.all(competitors);
+    await expect.poll(listReservations).toEqual([]);
+  });
+
+  test('gives up if its expectation fails without any competitor', async () => {
+    interruptEachRun(undefined);
+    await expect(write('probe/impossible')).rejects.toThrow('nothing was changed');
+    expect(runCount).toBe(9);
+  });
+
+  test("is delayed by a failed node's reservation only until that expires, and a deletion not at all", async () => {
+    await writePolicy();
+    await node.host.conflicts.reservations.reserve({ holder: 'failed', tenant: 'root', keyHashes });
+    await node.send({ operation: 'delete', path: 'sys/policies/acl/read', token: rootToken });
+    const delayed = writePolicy();
+    await write('kv/unrelated', { a: 1 });
+    expect(readers.other(undefined as never, node.host)).toBeUndefined();
+    node.clock.advance(reservationLifetimeMs);
+    await write('kv/unrelated', { a: 1 });
+    await delayed;
+    expect(listReservations()).toEqual([]);
+  });
+
+  test("gets a reservation although another tenant's are at their limit", async () => {
+    const reserve = (holder: string, tenant: string) =>
+      node.host.conflicts.reservations.reserve({ holder, tenant, keyHashes: ['a'] });
+    const sequences = await Promise.all(Array.from({ length: 200 }, (_, at) => reserve(`h${at}`, 'greedy')));
+    expect(sequences.filter((sequence) => sequence !== undefined)).toHaveLength(reservationsPerTenantMax);
+    expect(await reserve('modest', 'other')).toBeDefined();
+    node.clock.advance(reservationLifetimeMs);
+  });
+});
+
 describe('64 concurrent clients see no contention', () => {
   const runAll = <T>(run: (index: number) => Promise<T>): Promise<T[]> =>
     Promise.all(Array.from({ length: 64 }, (_, index) => run(index)));
@@ -210,7 +269,6 @@ describe('64 concurrent clients see no contention', () => {
     await write('auth/userpass/users/anna', { password: 'right' });
     await logInWith('right');
     await expect(runAll(() => logInWith('right'))).resolves.toHaveLength(64);
-    // Hashing is slow, and conflicts would exhaust the eight attempts of some of these.
     await Promise.all(Array.from({ length: 12 }, () => expect(logInWith('wrong')).rejects.toThrow('invalid username')));
   });
 });

@@ -8,6 +8,7 @@ import { externalCallsAllowedStorageKey } from './external-calls.ts';
 import { clearMountConditions, setMountCondition } from '@lockstep/storage/condition-index';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
+import { applyReservation } from './reservations.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
@@ -40,6 +41,8 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
       return completeJob(writer.mount(internalMountId), fact);
     case 'jobDeferred':
       return deferJob(writer.mount(internalMountId), fact);
+    case 'keysReserved':
+      return applyReservation(writer.mount(internalMountId), fact, at.timeMs);
     case 'issuanceLimitSet':
       return applyIssuanceLimit(writer.mount(internalMountId), fact);
     case 'issuanceCounted':

@@ -20,21 +20,22 @@ import type { FactRecord, TransactionExpectation, Transaction, FactApplyResult }
 import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
 import { updatePluginMountIndex } from './plugins/mount-index.ts';
 import { timeRewindMsMin } from '../limits.ts';
+import { findReservedWrite, type MountKey } from './reservations.ts';
 
 /** The result of applying a transaction. It is identical on every node. */
 export type TransactionResult =
   | { readonly kind: 'applied'; readonly results: readonly FactApplyResult[]; readonly events?: readonly EventRecord[] }
   /** The transaction had no effect because its precondition, `expect`, was no longer true. */
-  | {
-      readonly kind: 'conflict';
-      readonly expect:
-        | TransactionExpectation
-        | { readonly kind: 'mount-gone'; readonly mount: MountId }
-        | { readonly kind: 'quota-exceeded'; readonly message: string }
-        | { readonly kind: 'restored' };
-    }
+  | { readonly kind: 'conflict'; readonly expect: ConflictCause }
   /** An engine's `apply` function threw an error, and the transaction was rolled back. The mount remains usable. */
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
+
+export type ConflictCause =
+  | TransactionExpectation
+  | { readonly kind: 'mount-gone'; readonly mount: MountId }
+  | { readonly kind: 'quota-exceeded'; readonly message: string }
+  | ({ readonly kind: 'reserved' } & MountKey)
+  | { readonly kind: 'restored' };
 
 /** Returns the engine of a mount. Sees mount changes made earlier in the same log entry. */
 export type EngineResolver = (writer: LogEntryWriteBuffer, mount: MountId) => Pick<Engine, 'apply'> | undefined;
@@ -130,6 +131,12 @@ function completeTransaction(
   output: { readonly results: readonly FactApplyResult[]; readonly events: readonly EventRecord[] },
   timeMs: FactApplyContext['timeMs'],
 ): TransactionResult {
+  const unreserved = expects.find((expect) => expect.kind === 'unreserved');
+  const reserved = unreserved && findReservedWrite(writer, unreserved.sequence, timeMs);
+  if (reserved !== undefined) {
+    writer.rollback();
+    return { kind: 'conflict', expect: { kind: 'reserved', ...reserved } };
+  }
   if (idempotency !== undefined && !writeIdempotencyRecord(writer, idempotency, output.results, timeMs)) {
     writer.rollback();
     return { kind: 'conflict', expect: { kind: 'absent', mount: internalMountId, key: idempotency.key } };

@@ -3,6 +3,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { MountId } from '@lockstep/contract/ids';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from './transaction.ts';
+import { isMountEntryUnchanged } from '@lockstep/engine-system/mount-expectation';
 
 /** Read access to single keys in any mount. */
 export interface MountStorageReader {
@@ -16,7 +17,11 @@ export interface MountStorageReader {
 export function isExpectationMet(state: MountStorageReader, expect: TransactionExpectation, timeMs: number): boolean {
   switch (expect.kind) {
     case 'unchanged':
-      return state.version(expect.mount, expect.key) === expect.version;
+      return (
+        state.version(expect.mount, expect.key) === expect.version ||
+        (expect.mountEntry !== undefined &&
+          isMountEntryUnchanged({ get: (key) => state.get(expect.mount, key) }, expect.mountEntry))
+      );
     case 'absent':
       return state.get(expect.mount, expect.key) === undefined;
     case 'below':
@@ -26,7 +31,8 @@ export function isExpectationMet(state: MountStorageReader, expect: TransactionE
     case 'before':
       return timeMs < expect.timeMs;
     case 'within-quotas':
-      // `updateNamespaceUsage` checks this, because it depends on the writes.
+    case 'unreserved':
+      // `completeTransaction` checks these, because they depend on the writes.
       return true;
     default:
       return expect satisfies never;

@@ -189,6 +189,21 @@ export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = 
   next: wire.text(2),
 });
 
+/** Replaces a holder's reservation with one that follows all others. Requires fact version 9. */
+export interface KeysReserved {
+  /** Random ID of a queue of requests. */
+  readonly holder: string;
+  /** ID of the top-level namespace whose limit applies. */
+  readonly tenant: string;
+  /** Empty to end the reservation. */
+  readonly keyHashes: readonly string[];
+}
+export const keysReservedCodec: wire.MessageCodec<KeysReserved> = wire.message({
+  holder: wire.text(1),
+  tenant: wire.text(2),
+  keyHashes: wire.repeatedText(3),
+});
+
 export type HostFact =
   | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
   | ({ readonly type: 'keysDropped' } & KeysDropped)
@@ -202,7 +217,8 @@ export type HostFact =
   | ({ readonly type: 'jobScheduled' } & JobScheduled)
   | ({ readonly type: 'timeCheckpointed' } & TimeCheckpointed)
   | ({ readonly type: 'timeRewound' } & TimeRewound)
-  | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken);
+  | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken)
+  | ({ readonly type: 'keysReserved' } & KeysReserved);
 export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
@@ -217,6 +233,33 @@ export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   timeCheckpointed: [20, timeCheckpointedCodec],
   timeRewound: [21, timeRewoundCodec],
   calendarTimersWoken: [22, calendarTimersWokenCodec],
+  keysReserved: [30, keysReservedCodec],
+});
+
+/** A claim to change some keys before later requests do. */
+export interface Reservation {
+  readonly holder: string;
+  readonly tenant: string;
+  readonly keyHashes: readonly string[];
+  readonly sequence: number;
+  readonly atMs: number;
+}
+export const reservationCodec: wire.MessageCodec<Reservation> = wire.message({
+  holder: wire.text(1),
+  tenant: wire.text(2),
+  keyHashes: wire.repeatedText(3),
+  sequence: wire.uint(4),
+  atMs: wire.uint(5),
+});
+
+/** The cluster's reservations, oldest first. */
+export interface StoredReservations {
+  readonly reservations: readonly Reservation[];
+  readonly lastSequence: number;
+}
+export const storedReservationsCodec: wire.MessageCodec<StoredReservations> = wire.message({
+  reservations: wire.repeatedEmbed(1, reservationCodec),
+  lastSequence: wire.uint(2),
 });
 
 /** The events of one log entry, as stored for subscribers. */

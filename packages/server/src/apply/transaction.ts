@@ -2,7 +2,7 @@ import type { Expectation } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
 import type { JsonObject } from '@lockstep/contract/json';
-
+import { mountsKey } from '@lockstep/engine-system/keys';
 import { OutdatedBuildError } from './outdated-build.ts';
 
 /**
@@ -14,7 +14,9 @@ export type TransactionExpectation =
   /** Met if the timestamp of the log entry is earlier than `timeMs`. */
   | { readonly kind: 'before'; readonly timeMs: number }
   /** Checked after the facts: they increase no namespace's usage beyond its quota. */
-  | { readonly kind: 'within-quotas'; readonly limitsStorage: boolean };
+  | { readonly kind: 'within-quotas'; readonly limitsStorage: boolean }
+  /** Checked after the facts: they write no key that a reservation up to `sequence` covers. */
+  | { readonly kind: 'unreserved'; readonly sequence: number };
 
 export interface FactRecord {
   readonly mount: MountId;
@@ -36,13 +38,22 @@ export interface Transaction {
   readonly decidedMs?: number;
 }
 
-const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before', 'within-quotas'] as const;
+const kinds = [
+  'unchanged',
+  'absent',
+  'below',
+  'token-alive',
+  'before',
+  'within-quotas',
+  'unreserved',
+  'mount-unchanged',
+] as const;
 
 function toWire(expect: TransactionExpectation): ExpectWire {
-  const kind = kinds.indexOf(expect.kind) + 1;
+  const kind = kinds.indexOf('mountEntry' in expect ? 'mount-unchanged' : expect.kind) + 1;
   switch (expect.kind) {
     case 'unchanged':
-      return { kind, mount: expect.mount, key: expect.key, number: expect.version };
+      return { kind, mount: expect.mount, key: expect.mountEntry ?? expect.key, number: expect.version };
     case 'absent':
       return { kind, mount: expect.mount, key: expect.key, number: 0 };
     case 'below':
@@ -53,6 +64,8 @@ function toWire(expect: TransactionExpectation): ExpectWire {
       return { kind, mount: '', key: '', number: expect.timeMs };
     case 'within-quotas':
       return { kind, mount: '', key: '', number: Number(expect.limitsStorage) };
+    case 'unreserved':
+      return { kind, mount: '', key: '', number: expect.sequence };
     default:
       return expect satisfies never;
   }
@@ -74,6 +87,10 @@ function fromWire(wire: ExpectWire): TransactionExpectation {
       return { kind: 'before', timeMs: wire.number };
     case 'within-quotas':
       return { kind: 'within-quotas', limitsStorage: wire.number !== 0 };
+    case 'unreserved':
+      return { kind: 'unreserved', sequence: wire.number };
+    case 'mount-unchanged':
+      return { kind: 'unchanged', mount, key: mountsKey, version: wire.number, mountEntry: wire.key };
     case undefined:
       // Stop the node instead of ignoring a precondition that this build cannot check.
       throw new OutdatedBuildError(`a transaction has an expectation of the unknown kind ${wire.kind}`);

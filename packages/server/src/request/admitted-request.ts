@@ -8,6 +8,8 @@ import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { Scope } from './scope.ts';
 import type { CanonicalRequestTarget, ResolvedMount } from './resolution.ts';
 import type { ApiRequest } from './api-request.ts';
+import type { ConflictCause } from '../apply/apply-transaction.ts';
+import type { ConflictRetrier } from './conflicts/conflict-retrier.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -33,7 +35,7 @@ export interface AdmittedRequest {
   readonly reads: ReadSet;
   /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
   readonly restoredIndex: number;
-  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
+  /** Precondition that the request's mount is unchanged. Needed when issuing a lease, whose id contains the mount path. */
   readonly mountsUnchanged: TransactionExpectation;
 }
 
@@ -53,11 +55,12 @@ export type Outcome =
       /** Set if the reply must be wrapped even if the client did not ask for that. */
       readonly wrapTtlSeconds?: number | undefined;
     }
-  | { readonly kind: 'retry' };
+  | { readonly kind: 'retry'; readonly conflict?: ConflictCause };
 
 export interface Attempt extends RequestContext {
-  /** Attempt number, starting at 1. */
-  readonly number: number;
+  readonly retrier: ConflictRetrier;
+  /** Shared by all attempts: the version of the idempotency record that the first one found. */
+  readonly first: { idempotencyVersion?: number | undefined };
   readonly trace: RequestTrace | undefined;
   readonly noteLogin: (subject: LoginRoleAndUser) => void;
   /** Returns what the handler has passed to `noteLogin`. */

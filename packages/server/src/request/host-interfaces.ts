@@ -12,6 +12,7 @@ import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
+import type { ConflictQueues } from './conflicts/conflict-queues.ts';
 
 /** Reads this node's copy of the replicated state. */
 export interface StateReader {
@@ -40,6 +41,7 @@ export interface StateReader {
 
 /** Confirms reads and records transactions through the Raft log. */
 export interface LogWriter extends StateReader {
+  readonly conflicts: ConflictQueues;
   /**
    * Waits until the local state includes every write acknowledged before this call (Raft ReadIndex).
    *

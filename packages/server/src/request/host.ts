@@ -39,6 +39,8 @@ import {
   type TransactionExpectation,
   type FactApplyResult,
 } from '../apply/transaction.ts';
+import { ConflictError } from './conflicts/conflict-error.ts';
+import { ConflictQueues } from './conflicts/conflict-queues.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './host-interfaces.ts';
@@ -95,6 +97,7 @@ export class Host implements Authorizer, EngineRunner {
   readonly chargedRequests: WeakSet<ApiRequest> = new WeakSet();
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
 
+  readonly conflicts: ConflictQueues;
   readonly scheduler: TurnScheduler;
   readonly features: HostFeatures;
   readonly tokens: TokenEngineHost;
@@ -108,6 +111,7 @@ export class Host implements Authorizer, EngineRunner {
 
   constructor(options: HostOptions) {
     this.scheduler = options.scheduler;
+    this.conflicts = new ConflictQueues(this, options.replicatedLog.waits);
     this.audit = options.audit;
     this.uses = new UseRecorder(this, options.useQueue ?? new UseQueue());
     this.loginFailures = options.loginFailures;
@@ -214,19 +218,20 @@ export class Host implements Authorizer, EngineRunner {
       throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
     if (recorded.kind === 'conflict' && recorded.expect.kind === 'quota-exceeded')
       throw new LockstepError('rate-limited', recorded.expect.message);
-    throw new LockstepError(
-      'contended',
-      'a concurrent request conflicted with this one; nothing was changed, try again',
-    );
+    throw new ConflictError(recorded.kind === 'conflict' ? recorded.expect : undefined);
   }
 
   areExpectationsMet(expects: readonly TransactionExpectation[], now: TimeMs): boolean {
+    return this.findUnmetExpectation(expects, now) === undefined;
+  }
+
+  findUnmetExpectation(expects: readonly TransactionExpectation[], now: TimeMs): TransactionExpectation | undefined {
     const { state } = this.#options;
     const reader = {
       get: (mount: MountId, key: string) => state.mountState(mount).get(key),
       version: (mount: MountId, key: string) => state.mountState(mount).version(key),
     };
-    return expects.every((expect) => isExpectationMet(reader, expect, now));
+    return expects.find((expect) => !isExpectationMet(reader, expect, now));
   }
 
   /** Asks the leader to revoke a lease immediately, without waiting for the result. */

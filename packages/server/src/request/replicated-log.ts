@@ -27,12 +27,13 @@ export interface ReplicatedLog {
 export function createReplicatedLog(
   consensus: Consensus,
   pendingWrites: PendingWrites,
-  metrics?: Pick<Metrics, 'recordCommit'>,
+  metrics?: Pick<Metrics, 'recordCommit' | 'recordConflict'>,
 ): ReplicatedLog {
   const withMetrics =
     (resolve: (outcome: WriteOutcome) => void, startMs: number) =>
     (outcome: WriteOutcome): void => {
       if (outcome.kind === 'applied') metrics?.recordCommit(performance.now() - startMs, outcome.results);
+      if (outcome.kind === 'conflict') metrics?.recordConflict();
       resolve(outcome);
     };
   const standby = new StandbyProgress(consensus, pendingWrites.waits);

@@ -12,15 +12,21 @@ import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findIssuingEngine } from '../../request/resolve-mount.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
-import { getCallScope, getRoutingState } from '../../request/scope.ts';
+import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
+import { type ConflictRetrier, retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
 
 /**
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
  * never outlives the credential. If recording fails, the credential is revoked at the old expiry.
  */
 export async function renewLease(host: EngineRunner, options: Renewal): Promise<Reply> {
-  const reads = new ReadSet();
-  return await host.trackReadsAsync(reads, () => renew(host, reads, options));
+  const deadline = performance.now() + requestDeadlineMs;
+  const retried = { tenant: getTenantId(options.call.namespace), route: 'renew lease', deadline };
+  return await retryConflicts(host.conflicts, retried, async (retrier, isRetry) => {
+    const call = isRetry ? { ...options.call, now: await host.confirmRead(deadline) } : options.call;
+    const reads = new ReadSet();
+    return await host.trackReadsAsync(reads, () => renew(host, reads, { ...options, call }, retrier));
+  });
 }
 
 interface Renewal {
@@ -29,7 +35,12 @@ interface Renewal {
   readonly incrementSeconds: number;
 }
 
-async function renew(host: EngineRunner, reads: ReadSet, options: Renewal): Promise<Reply> {
+async function renew(
+  host: EngineRunner,
+  reads: ReadSet,
+  options: Renewal,
+  retrier: Pick<ConflictRetrier, 'expectUnreserved'>,
+): Promise<Reply> {
   const { call, incrementSeconds } = options;
   const { mounts } = getCallScope(call);
   if (findTokenByLeaseId(host, options.id, call) !== undefined)
@@ -75,6 +86,7 @@ async function renew(host: EngineRunner, reads: ReadSet, options: Renewal): Prom
         // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
         ...(isBatchToken({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
+        ...retrier.expectUnreserved(),
       ]),
     },
     performance.now() + requestDeadlineMs,

@@ -9,7 +9,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginError, PluginSecret } from '@lockstep/plugin-host/backend';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { requestDeadlineMs, transactionAttemptsMax } from '../../limits.ts';
+import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import { expectWithinQuotas } from '../../request/namespace-quotas.ts';
@@ -18,6 +18,8 @@ import { buildLease, buildLeaseFacts, checkLeaseQuotas } from '../../request/pip
 import { buildInternalRequest, type InstanceCaller, type InstanceRequest, type CallerTerms } from './instance-calls.ts';
 import { issuedPayloadBytesMax } from './limits.ts';
 import type { PluginMount } from './plugin-mount.ts';
+import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
+import { getTenantId } from '../../request/scope.ts';
 
 /** What a plugin gets back when its lease is renewed or revoked. */
 export interface PluginLease {
@@ -67,21 +69,22 @@ export async function recordPluginLease(
   if (lease.payload.length > issuedPayloadBytesMax)
     throw new LockstepError('too-large', `the plugin's leased response has more than ${issuedPayloadBytesMax} bytes`);
   const deadline = performance.now() + requestDeadlineMs;
-  for (let attempt = 1; ; attempt++) {
-    const now = attempt === 1 ? TimeMs(lease.issuedMs) : await host.confirmRead(deadline);
+  const retried = { tenant: getTenantId(mount.scope), route: 'plugin lease', deadline };
+  await retryConflicts(host.conflicts, retried, async (retrier, isRetry) => {
+    const now = isRetry ? await host.confirmRead(deadline) : TimeMs(lease.issuedMs);
     const reads = new ReadSet();
     const changes = host.trackReads(reads, () => {
       requireValidCaller(host, terms, now);
       return buildLeaseChanges(host, mount, lease);
     });
-    try {
-      const all = [...terms.expects, ...reads.take(changes.expects), ...expectWithinQuotas(mount.scope)];
-      return void (await host.recordFacts({ facts: changes.facts, expects: all, decidedMs: lease.issuedMs }, deadline));
-    } catch (error) {
-      if (!(error instanceof LockstepError) || error.code !== 'contended' || attempt === transactionAttemptsMax)
-        throw error;
-    }
-  }
+    const expects = [
+      ...terms.expects,
+      ...reads.take(changes.expects),
+      ...expectWithinQuotas(mount.scope),
+      ...retrier.expectUnreserved(),
+    ];
+    await host.recordFacts({ facts: changes.facts, expects, decidedMs: lease.issuedMs }, deadline);
+  });
 }
 
 /** Throws `denied` if the caller's token has ended, or derives from a contained principal. */

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
-import { transactionAttemptsMax } from '../../limits.ts';
+import { sealChangeAttemptsMax } from '../../limits.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import { commitControlEntry } from './commit-control.ts';
@@ -21,7 +21,7 @@ export async function changeSealConfiguration(
   deps: SealChangeDependencies,
   buildNext: () => SealConfiguration | Promise<SealConfiguration>,
 ): Promise<SealConfiguration> {
-  for (let attempt = 1; attempt <= transactionAttemptsMax; attempt++) {
+  for (let attempt = 1; attempt <= sealChangeAttemptsMax; attempt++) {
     const seal = await buildNext();
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined });
     await commitControlEntry(deps, data, 'the seal configuration change');

@@ -1,10 +1,11 @@
-import type { Call, EncodedDecision, Operation } from '@lockstep/contract/engine';
+import type { Call, EncodedDecision, Expectation, Operation } from '@lockstep/contract/engine';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { readCounter } from '@lockstep/contract/counter';
+import { expectBelow, ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mountsKey } from '@lockstep/engine-system/keys';
@@ -102,8 +103,7 @@ export class NestedRequests {
     assert((effect ?? lease ?? login ?? builtIn ?? refusal) === undefined, 'a nested request must only record facts');
     const { view, engine } = mount;
     const { now: timeMs, factVersion } = this.call;
-    // The transaction carries only the expectations that follow from reads.
-    for (const { key } of expects) this.host.state(view.id).version(key);
+    for (const expect of expects) this.#track(view.id, expect);
     const state = this.#getWritableState(view.id);
     for (const fact of facts) {
       this.record(view.id, fact);
@@ -131,6 +131,15 @@ export class NestedRequests {
     const decision = await route.handle({ ...call, state, caller }, values as never);
     assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
     return { mount, decision, reply: decision.reply.data ?? {} };
+  }
+
+  /** Adds a stated expectation to the read set, from which the transaction takes its own. */
+  #track(mount: MountId, expect: Expectation): void {
+    const [stored, { key }] = [this.host.state(mount), expect];
+    if (expect.kind !== 'below') return void stored.version(key);
+    // Each earlier change of this mount may have raised the counter. Near the limit, the counter must not rise at all.
+    const limit = expect.limit - this.#changes.filter((change) => change.mount.view.id === mount).length;
+    expectBelow(stored, key, Math.min(expect.limit, Math.max(limit, readCounter(stored.get(key)) + 1)));
   }
 
   #getReadableState(mount: MountId): ReadableState {

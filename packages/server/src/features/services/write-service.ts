@@ -4,6 +4,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { assert, LockstepError } from '@lockstep/contract/errors';
+import { expectBelow } from '@lockstep/contract/read-set';
 import type { ServiceDryRun } from '@lockstep/contract/service-reports';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
@@ -47,6 +48,7 @@ export async function writeService(
       `exceeds the limit of ${servicesPerNamespaceMax} services in a namespace`,
       'failed-precondition',
     );
+  if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
   const expansion = await expandIfAllowed(requests, service);
   const derived = await reconcileObjects(
     requests,

@@ -1,6 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { transactionAttemptsMax } from '../../limits.ts';
+import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
+import { getTenantId } from '../../request/scope.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../request/wrapping/wrapping-token.ts';
 import type { RequestContext } from '../../request/admitted-request.ts';
@@ -19,15 +20,12 @@ export async function wrapReplyIfRequested(
   // Vault's path of a list ends with a slash.
   const path = request.operation === 'list' || request.operation === 'scan' ? `${request.path}/` : request.path;
   const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
-  for (let attempt = 1; ; attempt++) {
-    const { wrapped, ...changes } = buildWrappingToken(host, admitted, reply, terms);
-    try {
-      await host.recordFacts({ ...changes, decidedMs: admitted.call.now }, deadline);
-      return { wrapped };
-    } catch (error) {
-      // Another request may have taken the slot of a public wrapping token.
-      const isConflict = error instanceof LockstepError && error.code === 'contended';
-      if (!terms.isPublic || !isConflict || attempt === transactionAttemptsMax) throw error;
-    }
-  }
+  const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline };
+  // Another request may take the slot of a public wrapping token.
+  return await retryConflicts(host.conflicts, retried, async (retrier) => {
+    const { wrapped, facts, expects } = buildWrappingToken(host, admitted, reply, terms);
+    const all = [...expects, ...retrier.expectUnreserved()];
+    await host.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline);
+    return { wrapped };
+  });
 }

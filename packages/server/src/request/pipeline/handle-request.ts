@@ -1,12 +1,11 @@
 import type { Reply } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import type { AdmittedRequest, Attempt, Outcome } from '../admitted-request.ts';
 import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
 import type { Host } from '../host.ts';
 import type { HostFeatures } from '../host-features.ts';
-import { transactionAttemptsMax } from '../../limits.ts';
+import { ConflictRetrier } from '../conflicts/conflict-retrier.ts';
 import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
@@ -17,7 +16,7 @@ import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure, type LoginFailure } from '../login/login-failures.ts';
-import { type ScopedRequest, rootScope } from '../scope.ts';
+import { type ScopedRequest, getTenantId, rootScope } from '../scope.ts';
 import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
@@ -36,6 +35,7 @@ import { recordFailedRequestUse } from '../uses/request-use.ts';
  */
 export async function handleRequest(host: Host, received: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
   const deadline = getRequestDeadline(received, performance.now());
+  const [retrier, first] = [new ConflictRetrier(host.conflicts), {}];
   let begun: BegunRequest | undefined;
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
@@ -44,7 +44,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
     subject = { ...subject, ...noted };
   };
   try {
-    for (let attempt = 1; attempt <= transactionAttemptsMax; attempt++) {
+    for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
@@ -65,7 +65,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       requireSpendableUse(request.path, admitted.token);
       const chargeLogin = (): Promise<void> => chargeRoleQuota(subject.role ?? '');
       const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
-      const outcome = await commit(host, { request, admitted, deadline, number: attempt, ...hooks });
+      const outcome = await commit(host, { request, admitted, deadline, retrier, first, ...hooks });
       if (outcome.kind === 'retry') continue;
       const result = { ...outcome, reply: withWarnings(outcome.reply, admitted, request) };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
@@ -73,11 +73,8 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const sent = host.features.attachSessionCookie({ request, admitted, deadline }, reply);
       return { kind: 'reply', requestId: request.requestId, ...sent };
     }
-    throw new LockstepError(
-      'contended',
-      `the state changed under this request ${transactionAttemptsMax} times; nothing was changed, try again`,
-    );
   } catch (error) {
+    retrier.endTurn();
     const request = begun?.request ?? { ...received, scope: rootScope };
     const audited = begun?.audited ?? host.audit.begin(request);
     const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
@@ -108,9 +105,17 @@ function admit(
   return admitPluginRequest(host, { request, admitted, deadline: times.deadline }, resolution);
 }
 
-function commit(host: Host, attempt: Attempt): Promise<Outcome> {
-  const isPlugin = attempt.admitted.mount.pluginName !== undefined;
-  return isPlugin ? host.features.plugins.decideAndCommit(attempt) : decideAndCommit(host, attempt);
+/** Runs one attempt. After a conflict, waits until the next one should start. */
+async function commit(host: Host, attempt: Attempt): Promise<Outcome> {
+  const { request, admitted, deadline, retrier } = attempt;
+  const isPlugin = admitted.mount.pluginName !== undefined;
+  const outcome = await (isPlugin ? host.features.plugins.decideAndCommit(attempt) : decideAndCommit(host, attempt));
+  if (outcome.kind === 'retry') {
+    const { operation, path, isPriority } = admitted.route;
+    const queue = { tenant: getTenantId(admitted.scope), route: `${operation} ${path}` };
+    await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, releaseSlot: request.releaseSlot });
+  } else retrier.endTurn();
+  return outcome;
 }
 
 /** Keeps a failed login for operators, and a service's denial for its owner. */

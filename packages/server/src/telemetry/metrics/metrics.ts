@@ -53,6 +53,7 @@ export class Metrics {
   #shedConnections = 0;
   #lastShedAtMs: number | undefined;
   #issuedTokens = 0;
+  #conflicts = 0;
 
   constructor() {
     const registers = [this.registry];
@@ -97,6 +98,7 @@ export class Metrics {
         'New connections closed because the node was overloaded',
         () => this.#shedConnections,
       ],
+      ['lockstep_write_conflicts_total', 'Transactions of this node that a conflict undid', () => this.#conflicts],
       ['vault_token_create_count', 'Stored tokens that this node issued', () => this.#issuedTokens],
       ['vault_token_store_count', 'Alias of vault_token_create_count', () => this.#issuedTokens],
     ]);
@@ -170,6 +172,10 @@ export class Metrics {
   recordCommit(ms: number, results: readonly (JsonObject | undefined)[]): void {
     this.#commitMs.record(ms);
     for (const result of results) if (result?.['issuedTokenId'] !== undefined) this.#issuedTokens += 1;
+  }
+
+  recordConflict(): void {
+    this.#conflicts += 1;
   }
 
   recordShedRequest(): void {

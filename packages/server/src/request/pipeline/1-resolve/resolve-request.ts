@@ -17,6 +17,9 @@ import { resolveMount } from '../../resolve-mount.ts';
 import { resolveRequestScope } from './resolve-scope.ts';
 import { type Scope, type ScopedRequest, findScope, getRoutingState, isWithin } from '../../scope.ts';
 import type { Resolution, ResolvedRoute, ParseResult, CanonicalRequestTarget } from '../../resolution.ts';
+import { expectMountUnchanged } from '@lockstep/engine-system/mount-expectation';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { TransactionExpectation } from '../../../apply/transaction.ts';
 
 /**
  * Resolves a request's namespace and route. Call it after `confirmRead`.
@@ -50,7 +53,6 @@ export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolut
   if (found.kind !== 'found') return { kind: found.kind === 'none' ? 'no-path' : 'no-operation', mount };
   const { route } = found.match;
   const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
-  const { system } = scope.mounts;
   let parsed: ParseResult | undefined;
   return {
     kind: 'route',
@@ -59,13 +61,16 @@ export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolut
     target,
     parse: () => (parsed ??= tryParseFields(request, target)),
     restoredIndex,
-    mountsUnchanged: {
-      kind: 'unchanged',
-      mount: system,
-      key: mountsKey,
-      version: getRoutingState(host, scope.mounts).version(mountsKey),
-    },
+    mountsUnchanged: expectSameMount(host, scope, mount.view.path),
   };
+}
+
+/** A built-in mount has no entry in the table, so its requests depend on all of them. */
+function expectSameMount(host: MountRouter, { mounts }: ScopedRequest['scope'], path: string): TransactionExpectation {
+  const state = getRoutingState(host, mounts);
+  if (readMountTable(state).byPath.has(path))
+    return { ...expectMountUnchanged({ state, factVersion: host.factVersion }, path), mount: mounts.system };
+  return { kind: 'unchanged', mount: mounts.system, key: mountsKey, version: state.version(mountsKey) };
 }
 
 function tryParseFields({ data, readExactData }: ApiRequest, target: CanonicalRequestTarget): ParseResult {

@@ -21,10 +21,14 @@ export interface TransactionInput {
 }
 
 /** Encodes the transaction of a request: the engine's facts and events, the server's facts, and the preconditions. */
-export function buildTransaction({ admitted, decision, idempotency, hostChanges }: TransactionInput): Buffer {
+export function buildTransaction(
+  { admitted, decision, idempotency, hostChanges }: TransactionInput,
+  unreserved: readonly TransactionExpectation[],
+): Buffer {
   const mount = admitted.mount.view.id;
   const expects = [
     ...hostChanges.expects,
+    ...unreserved,
     ...expectWithinQuotas(admitted.scope, {
       limitsStorage: !admitted.route.allowedWhenDiskFull || decision.addsData === true,
       isRefused: hostChanges.isRefused,

@@ -11,7 +11,7 @@ import {
   addCredentialsToReply,
 } from './issued-credentials.ts';
 import type { Host } from '../../host.ts';
-import type { LogWriter, StateReader } from '../../host-interfaces.ts';
+import type { LogWriter } from '../../host-interfaces.ts';
 import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import type { WriteOutcome } from '../../../apply/pending-writes.ts';
@@ -37,11 +37,13 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
   const { request, admitted, deadline, trace } = attempt;
   const { route, call, reads } = admitted;
   const idempotency = findIdempotencyRecord(host, request, admitted);
+  attempt.first.idempotencyVersion ??= idempotency?.version;
   const previous = idempotency?.outcome;
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay)
     return { kind: 'completed', reply: await replayReply(host, previous, call.now) };
-  if (previous !== undefined) await requireLiveRetry(request, attempt.number);
+  if (previous !== undefined)
+    await requireLiveRetry(request, idempotency?.version !== attempt.first.idempotencyVersion);
   const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decision = await runHandler(host, attempt, previous?.results);
   if (decision.login !== undefined) await attempt.chargeLogin();
@@ -79,6 +81,7 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
   trace?.endStep('record');
   if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
   if (outcome.kind === 'retry') return outcome;
+  attempt.retrier.endTurn();
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
   if (grants.login?.issued !== undefined) recordLoginUse(host, admitted, decision, grants.login.issued);
@@ -115,13 +118,15 @@ function runHandler(
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
 async function recordDecision(
   host: LogWriter,
-  { request, admitted, deadline }: Attempt,
+  { request, admitted, deadline, retrier }: Attempt,
   input: Omit<TransactionInput, 'admitted'>,
 ): Promise<WriteOutcome> {
   const { isPriority, allowedWhenDiskFull } = admitted.route;
   // The facts of a refusal, such as a failed login, must count in any case.
   if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
-  return await host.record(buildTransaction({ ...input, admitted }), deadline, { allowedWhenDiskFull });
+  // No reservation delays a revocation, a deletion or the count of a failed login.
+  const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
+  return await host.record(buildTransaction({ ...input, admitted }, unreserved), deadline, { allowedWhenDiskFull });
 }
 
 /** A decision that the server refuses after the handler has accepted it. */
@@ -154,7 +159,8 @@ async function refuseGrant(
   ];
   const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
   const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
-  if (toOutcome(recorded, decision).kind === 'retry') return { kind: 'retry' };
+  const outcome = toOutcome(recorded, decision);
+  if (outcome.kind === 'retry') return outcome;
   throw error;
 }
 
@@ -163,13 +169,14 @@ async function refuseGrant(
  * log.
  */
 function completeWithoutWrite(
-  host: StateReader,
+  host: Pick<Host, 'restoredIndex' | 'findUnmetExpectation'>,
   admitted: AdmittedRequest,
   decision: EncodedDecision,
   expects: readonly TransactionExpectation[],
 ): Outcome {
-  if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
-    return { kind: 'retry' };
+  if (admitted.restoredIndex !== host.restoredIndex) return { kind: 'retry' };
+  const conflict = host.findUnmetExpectation(expects, admitted.call.now);
+  if (conflict !== undefined) return { kind: 'retry', conflict };
   return { kind: 'completed', reply: resolveReply(decision, []) };
 }
 
@@ -183,7 +190,7 @@ function toOutcome(
     case 'conflict':
       if (recorded.expect.kind === 'quota-exceeded')
         return { kind: 'over-quota', error: new LockstepError('rate-limited', recorded.expect.message) };
-      return { kind: 'retry' };
+      return { kind: 'retry', conflict: recorded.expect };
     case 'not-appended':
       return { kind: 'retry' };
     case 'failed':

@@ -77,8 +77,8 @@ function listOtherInputs(request: ApiRequest, { route, caller }: AdmittedRequest
  * must have started after the credential was issued. This stops an abandoned request from revoking a credential that is
  * in use.
  */
-export async function requireLiveRetry(request: ApiRequest, attemptNumber: number): Promise<void> {
-  if (attemptNumber > 1)
+export async function requireLiveRetry(request: ApiRequest, isConcurrent: boolean): Promise<void> {
+  if (isConcurrent)
     throw new LockstepError(
       'contended',
       'a request with this idempotency key was applied concurrently; nothing was changed by this one, retry to replace the earlier result',

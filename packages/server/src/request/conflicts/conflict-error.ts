@@ -1,0 +1,13 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { ConflictCause } from '../../apply/apply-transaction.ts';
+
+/** The error of a transaction that had no effect, and that may succeed if it is decided again. */
+export class ConflictError extends LockstepError {
+  /** Undefined if the transaction never reached the log. */
+  readonly conflict: ConflictCause | undefined;
+
+  constructor(conflict: ConflictCause | undefined) {
+    super('contended', 'a concurrent request conflicted with this one; nothing was changed, try again');
+    this.conflict = conflict;
+  }
+}

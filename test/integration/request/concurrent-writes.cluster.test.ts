@@ -1,0 +1,222 @@
+// 64 clients write through three nodes, and never retry. The rows run in order, and later ones use what earlier ones created.
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { createTeam, job, manageServices, prepareNamespace } from '../services/team.fixture.ts';
+
+const clientCount = 64;
+let cluster: TestCluster;
+let database: PostgresqlTestServer;
+let admin: Session;
+const saved = { accessor: '', ca: '', sshKey: '' };
+const responses = new Map<string, readonly unknown[]>();
+
+beforeAll(async () => {
+  [cluster, database] = await Promise.all([TestCluster.start({ nodes: 3 }), startPostgresql()]);
+  admin = new Session(cluster.first, cluster.rootToken);
+  await prepareNamespace(admin);
+  await createTeam(admin, 'shop', manageServices);
+  for (const type of ['transit', 'database', 'ssh', 'totp']) await admin.write(`sys/mounts/${type}`, { type });
+  await admin.write('sys/auth/cert', { type: 'cert' });
+  await admin.write('auth/approle/role/shared', { role_id: 'shared' });
+  await admin.write('database/config/main', connect());
+  for (let at = 0; at < clientCount; at++)
+    await database.query(`CREATE ROLE static${at} LOGIN ADMIN "${database.admin.username}"`);
+  saved.accessor = String(await admin.read('data.accessor', 'sys/auth/userpass'));
+  saved.ca = String(await admin.read('data.certificate', 'pki/cert/ca'));
+  saved.sshKey = await admin.writeFor('data.public_key', 'ssh/config/ca', { key_type: 'ed25519' });
+});
+
+afterAll(async () => {
+  await cluster.close();
+  await database.stop();
+});
+
+function connect(): JsonFields {
+  const { connectionUrl: connection_url } = database;
+  return { plugin_name: 'postgresql-database-plugin', connection_url, ...database.admin, allowed_roles: '*' };
+}
+
+function runClients<T>(run: (client: Session, at: number) => Promise<T>): Promise<T[]> {
+  return Promise.all(
+    Array.from({ length: clientCount }, (_, at) => run(new Session(cluster.getNode(at % 3), cluster.rootToken), at)),
+  );
+}
+
+async function countConflicts(): Promise<number> {
+  const pages = await Promise.all(cluster.nodes.map((node) => node.call('GET', 'sys/metrics?format=prometheus')));
+  return pages.reduce((sum, { text }) => sum + Number(/^lockstep_write_conflicts_total (\d+)/m.exec(text)?.[1]), 0);
+}
+
+/** Returns a field of the response that a client got in an earlier row. */
+const recall = (request: string, field: string, at: number) => String(getAt(responses.get(request)?.[at], field));
+const getToken = (at: number) => recall('POST auth/token/create', 'auth.client_token', at);
+const getEntity = (at: number) => recall('POST identity/entity/name/e#', 'data.id', at);
+const getLease = (at: number) => recall('GET database/creds/r0', 'lease_id', at);
+const getSecretId = (at: number) => recall('POST auth/approle/role/shared/secret-id', 'data.secret_id', at);
+const createRole = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
+const podRole = { bound_service_account_names: 'a', bound_service_account_namespaces: 'a' };
+
+/** `#` stands for the client's number. Independent writes must not conflict, and competing ones take turns. */
+const rows: readonly (readonly ['independent' | 'competing', string, (JsonFields | ((at: number) => JsonFields))?])[] =
+  [
+    ['independent', 'POST sys/mounts/m#', { type: 'kv' }],
+    ['independent', 'POST sys/mounts/m#/tune', { description: 'tuned' }],
+    ['competing', 'POST sys/remount', (at) => ({ from: `m${at}`, to: `moved${at}` })],
+    ['independent', 'DELETE sys/mounts/moved#'],
+    ['independent', 'POST sys/auth/a#', { type: 'approle' }],
+    ['independent', 'DELETE sys/auth/a#'],
+    ['independent', 'POST sys/namespaces/n#'],
+    ['independent', 'DELETE sys/namespaces/n#'],
+    ['independent', 'POST sys/policies/acl/p#', { policy: manageServices }],
+    ['independent', 'DELETE sys/policies/acl/p#'],
+    ['competing', 'POST sys/quotas/rate-limit/q#', (at) => ({ path: `secret/data/q${at}`, rate: 1_000 })],
+    ['competing', 'DELETE sys/quotas/rate-limit/q#'],
+    ['independent', 'POST secret/data/s#', { data: { a: 'b' } }],
+    ['independent', 'POST secret/data/s0', { data: { a: 'b' } }],
+    ['competing', 'PATCH secret/metadata/s0', (at) => ({ custom_metadata: { [`f${at}`]: 'a' } })],
+    ['independent', 'DELETE secret/data/s#'],
+    ['independent', 'DELETE secret/metadata/s#'],
+    ['independent', 'POST flat/s#', { a: 'b' }],
+    ['independent', 'POST identity/entity/name/e#'],
+    ['competing', 'POST identity/entity/name/e0', (at) => ({ metadata: { at: `${at}` } })],
+    [
+      'independent',
+      'POST identity/entity-alias',
+      (at) => ({ name: `u${at}`, canonical_id: getEntity(at), mount_accessor: saved.accessor }),
+    ],
+    ['independent', 'POST identity/group/name/g#', () => ({ member_entity_ids: [getEntity(0)] })],
+    ['competing', 'POST identity/group/name/g0', (at) => ({ member_entity_ids: [getEntity(at)] })],
+    ['independent', 'DELETE identity/group/name/g#'],
+    ['independent', 'POST identity/oidc/key/k#', { algorithm: 'ES256', allowed_client_ids: '*' }],
+    ['independent', 'POST identity/oidc/role/r#', { key: 'k0' }],
+    // The clients share a list of names.
+    ['competing', 'POST identity/oidc/client/c#', { key: 'k0' }],
+    ['independent', 'POST auth/approle/role/r#'],
+    ['independent', 'POST auth/approle/role/shared/secret-id'],
+    ['competing', 'POST auth/approle/login', (at) => ({ role_id: 'shared', secret_id: getSecretId(at) })],
+    ['independent', 'POST auth/approle/role/shared/secret-id/destroy', (at) => ({ secret_id: getSecretId(at) })],
+    ['independent', 'POST auth/userpass/users/u#', { password: 'correct horse' }],
+    ['independent', 'POST auth/jwt/role/r#', { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'a' }],
+    ['independent', 'POST auth/kubernetes/role/r#', podRole],
+    ['independent', 'POST auth/cert/certs/c#', () => ({ certificate: saved.ca })],
+    // A role's patterns must differ from those of all others.
+    ['competing', 'POST auth/spiffe/role/r#', (at) => ({ workload_id_patterns: [`w${at}`] })],
+    ['independent', 'POST auth/token/roles/r#'],
+    ['independent', 'POST auth/token/create', { policies: ['default'], ttl: '1h' }],
+    ['competing', 'POST auth/token/renew', () => ({ token: getToken(0) })],
+    ['independent', 'POST auth/token/revoke', (at) => ({ token: getToken(at) })],
+    ['independent', 'POST pki/roles/r#', { allow_any_name: true }],
+    ['independent', 'POST pki/issue/web', { common_name: 'a.example.com' }],
+    [
+      'independent',
+      'POST pki/revoke',
+      (at) => ({ serial_number: recall('POST pki/issue/web', 'data.serial_number', at) }),
+    ],
+    // A mount's keys share one record.
+    ['competing', 'POST pki/intermediate/generate/internal', { common_name: 'Intermediate', key_type: 'ec' }],
+    ['independent', 'POST spiffe/role/r#', { template: '{"sub":"/a"}' }],
+    ['independent', 'POST transit/keys/k#'],
+    ['competing', 'POST transit/keys/k0/rotate'],
+    ['independent', 'POST ssh/roles/r#', { key_type: 'ca', allow_user_certificates: true, allowed_users: '*' }],
+    ['independent', 'POST ssh/sign/r0', () => ({ public_key: saved.sshKey, valid_principals: 'a' })],
+    ['independent', 'POST totp/keys/k#', { key: 'JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP' }],
+    ['independent', 'POST database/config/c#', () => ({ ...connect(), verify_connection: false })],
+    ['independent', 'POST database/roles/r#', { db_name: 'main', creation_statements: createRole, default_ttl: '1h' }],
+    ['independent', 'GET database/creds/r0'],
+    ['independent', 'POST sys/leases/renew', (at) => ({ lease_id: getLease(at) })],
+    ['competing', 'PUT sys/leases/renew', () => ({ lease_id: getLease(0) })],
+    ['independent', 'POST sys/leases/revoke', (at) => ({ lease_id: getLease(at) })],
+    [
+      'independent',
+      'POST database/static-roles/s#',
+      (at) => ({ db_name: 'main', username: `static${at}`, rotation_period: '24h' }),
+    ],
+    ['independent', 'POST database/rotate-role/s#'],
+    ['competing', 'POST database/rotate-role/s0'],
+    ['independent', 'POST sys/services/shop-job#', { owner: 'shop', runs_on: job }],
+    ['independent', 'DELETE sys/services/shop-job#'],
+    // Each service on hosts has a role of the SPIFFE auth method.
+    ['competing', 'POST sys/services/shop-alone#', (at) => ({ owner: 'shop', runs_on: { hosts: `g${at}` } })],
+    ['competing', 'POST sys/services/shop-web#', { owner: 'shop', runs_on: { hosts: 'web' } }],
+    ['competing', 'POST sys/hosts/groups/web/invite', (at) => ({ name: `web-${at}` })],
+    ['competing', 'DELETE sys/services/shop-web#'],
+    ['independent', 'POST sys/containment/contain', (at) => ({ principal: getEntity(at) })],
+    [
+      'competing',
+      'PUT sys/containment/contain',
+      () => ({ principal: recall('POST auth/approle/login', 'auth.accessor', 0) }),
+    ],
+    ['independent', 'DELETE identity/entity/name/e#'],
+  ];
+
+test.for(rows)('%s writes succeed: %s', async ([kind, request, body]) => {
+  const [method = '', path = ''] = request.split(' ');
+  const before = await countConflicts();
+  const all = await runClients((client, at) =>
+    client.call(method, path.replace('#', `${at}`), typeof body === 'function' ? body(at) : body),
+  );
+  responses.set(
+    request,
+    all.map((response) => response.body),
+  );
+  expect(all.filter(({ status }) => status >= 300).map(({ text }) => text)).toEqual([]);
+  // The count includes the leader's background jobs. Immediate retries would cause about 32 conflicts for each client.
+  expect((await countConflicts()) - before).toBeLessThan(clientCount * (kind === 'independent' ? 0.5 : 8));
+});
+
+test('repeated patches of different fields keep every field', async () => {
+  await admin.write('secret/data/patched', { data: {} });
+  await runClients(async (client, at) => {
+    for (const round of [1, 2, 3]) await client.send('PATCH', 'secret/data/patched', { data: { [`f${at}`]: round } });
+  });
+  const expected = Object.fromEntries(Array.from({ length: clientCount }, (_, at) => [`f${at}`, 3]));
+  expect(await admin.read('data.data', 'secret/data/patched')).toEqual(expected);
+  expect(await admin.read('data.current_version', 'secret/metadata/patched')).toBe(1 + 3 * clientCount);
+});
+
+test('a patch succeeds on each node while all other clients keep overwriting the secret', async () => {
+  await admin.write('secret/data/busy', { data: {} });
+  const statuses: number[] = [];
+  await runClients(async (client, at) => {
+    for (let round = 0; at < 3 ? round < 3 : statuses.length < 3; round++)
+      await client.write('secret/data/busy', { data: { at } });
+    if (at < 3) statuses.push(await client.status('PATCH', 'secret/data/busy', { data: { patched: true } }));
+  });
+  expect(statuses).toEqual([200, 200, 200]);
+});
+
+test('new mounts do not conflict with logins, leases or unversioned writes', async () => {
+  const secret_id = await admin.writeFor('data.secret_id', 'auth/approle/role/shared/secret-id');
+  const before = await countConflicts();
+  await runClients((client, at) =>
+    Promise.all([
+      client.write(`sys/mounts/beside${at}`, { type: 'kv' }),
+      client.write('auth/approle/login', { role_id: 'shared', secret_id }),
+      client.send('GET', 'database/creds/r0'),
+      client.write('flat/s0', { at }),
+    ]),
+  );
+  expect((await countConflicts()) - before).toBeLessThan(clientCount / 4);
+});
+
+test('only one client wins a check-and-set, a mount path, a single-use secret ID or a wrapping token', async () => {
+  const secretIds = 'auth/approle/role/shared/secret-id';
+  const secret_id = await admin.writeFor('data.secret_id', secretIds, { num_uses: 1 });
+  const wrapped = await admin.call('POST', secretIds, {}, { 'x-vault-wrap-ttl': '1h' });
+  for (const send of [
+    (client: Session) => client.status('POST', 'secret/data/once', { data: {}, options: { cas: 0 } }),
+    (client: Session) => client.status('PATCH', 'secret/data/once', { data: {}, options: { cas: 1 } }),
+    (client: Session, at: number) =>
+      client.status('POST', `sys/mounts/${['once', 'Once/a', 'once/A/b'][at % 3]}`, { type: 'kv' }),
+    (client: Session) => client.status('POST', 'auth/approle/login', { role_id: 'shared', secret_id }),
+    (client: Session) =>
+      client.status('POST', 'sys/wrapping/unwrap', { token: getAt(wrapped.body, 'wrap_info.token') }),
+  ]) {
+    const failures = (await runClients(send)).filter((status) => status >= 300);
+    expect(failures).toEqual(Array.from({ length: clientCount - 1 }, () => 400));
+  }
+});
