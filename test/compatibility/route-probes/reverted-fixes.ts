@@ -21,7 +21,7 @@ export const revertedRouteFixes: readonly { readonly name: string; readonly patc
       ),
     ],
   },
-  { name: 'auth-through-mounts', patches: [patch('...createAuthAliasRoutes(available),', '')] },
+  { name: 'auth-through-mounts', patches: [patch('...createAuthAliasRoutes(available, plugins),', '')] },
   {
     name: 'into-config',
     patches: [
@@ -34,10 +34,7 @@ export const revertedRouteFixes: readonly { readonly name: string; readonly patc
     name: 'out-of-config',
     patches: [
       patch('const enableFields = {', '$& default_lease_ttl: settingFields.default_lease_ttl,'),
-      patch(
-        'config: fields.config,',
-        'config: omitUndefined({ default_lease_ttl: fields.default_lease_ttl, ...fields.config }),',
-      ),
+      patch('? fields.config', '? omitUndefined({ default_lease_ttl: fields.default_lease_ttl, ...fields.config })'),
     ],
   },
 ];
