@@ -9,18 +9,21 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
-  realpathSync,
+  readlinkSync,
   rmdirSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
 
 export interface Permissions {
   readonly mode: number;
   readonly groupId?: number | undefined;
 }
+
+/** Maximum symbolic links in one path, as in Linux. */
+const linksPerPathMax = 40;
 
 const syncDescriptor = promisify(fsync);
 
@@ -108,23 +111,41 @@ function setPermissions(descriptor: number, { mode, groupId }: Permissions): voi
 }
 
 /**
- * Creates a directory and its missing parents, and checks that no other user can replace it or one of them.
+ * Creates a directory and its missing parents, and checks that no other user can change where `path` leads. It resolves one
+ * name at a time, including those in the targets of links, and creates nothing below an entry that it has not checked.
  *
  * @returns The path without symbolic links.
+ * @throws If another user owns an entry on the way, or can replace one.
  */
 export function createTrustedDirectory(path: string, mode: number): string {
-  const firstCreated = mkdirSync(path, { recursive: true, mode: 0o700 });
-  // Another user's link could select any directory of the agent, so the links on the way are checked too.
-  const realPath = realpathSync(path);
-  for (const start of new Set([path, realPath]))
-    for (let at = start; at !== dirname(at); at = dirname(at)) requireTrusted(at, at === start);
-  // The mode of `mkdir` depends on the umask.
-  for (let at = path; firstCreated !== undefined && at.startsWith(firstCreated); at = dirname(at)) {
-    const directory = OpenDirectory.open(at);
+  const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/');
+  let [resolved, linkCount] = ['/', 0];
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const next = join(resolved, name);
+    if (lstatSync(next, { throwIfNoEntry: false }) === undefined) createDirectory(next, mode);
+    if (next !== '/') requireTrusted(next, false);
+    if (!lstatSync(next).isSymbolicLink()) {
+      resolved = next;
+      continue;
+    }
+    if (++linkCount > linksPerPathMax) throw new Error(`${path} leads through too many symbolic links`);
+    const target = readlinkSync(next);
+    if (isAbsolute(target)) resolved = '/';
+    names.unshift(...target.split('/'));
+  }
+  if (!lstatSync(resolved).isDirectory()) throw new Error(`${path} is not a directory`);
+  requireTrusted(resolved, true);
+  return resolved;
+}
+
+/** Unlike that of `mkdir`, the mode does not depend on the umask. */
+function createDirectory(path: string, mode: number): void {
+  const directory = OpenDirectory.create(path);
+  try {
     directory.setAccess({ mode });
+  } finally {
     directory.close();
   }
-  return realPath;
 }
 
 function requireTrusted(path: string, isTarget: boolean): void {

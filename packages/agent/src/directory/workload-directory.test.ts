@@ -2,6 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
+  lchownSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -123,6 +124,35 @@ describe('createTrustedDirectory', () => {
   it('creates missing parents with the mode', () => {
     createTrustedDirectory(join(folder, 'a/b'), 0o755);
     expect(['', 'a', 'a/b'].map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([0o700, 0o755, 0o755]);
+  });
+
+  it.for(['theirs', 'theirs/new', 'ours', 'ours/new'])(
+    "refuses another user's link on the way to %s",
+    (path, { skip }) => {
+      skip(process.geteuid?.() !== 0, 'only root can give a link to another user');
+      symlinkSync(outside, join(folder, 'theirs'));
+      lchownSync(join(folder, 'theirs'), 65_534, 65_534);
+      symlinkSync('theirs', join(folder, 'ours'));
+      expect(() => createTrustedDirectory(join(folder, path), 0o755)).toThrow('theirs belongs to another user');
+      expect(readOutside()).toEqual([['key'], 'untouched']);
+    },
+  );
+
+  it('refuses a link that leads through a directory that others can write to', () => {
+    chmodSync(directory, 0o777);
+    symlinkSync(outside, join(directory, 'next'));
+    symlinkSync('orders/next', join(folder, 'ours'));
+    expect(() => createTrustedDirectory(join(folder, 'ours/new'), 0o755)).toThrow(`can write to ${directory}`);
+    expect(readOutside()).toEqual([['key'], 'untouched']);
+  });
+
+  it('resolves its own links as the kernel does, and refuses a loop', () => {
+    mkdirSync(join(outside, 'deep'), 0o700);
+    symlinkSync(join(outside, 'deep'), join(folder, 'first'));
+    symlinkSync('first/..', join(folder, 'second'));
+    expect(createTrustedDirectory(join(folder, 'second/new'), 0o755)).toMatch(/outside\/new$/);
+    symlinkSync('loop', join(folder, 'loop'));
+    expect(() => createTrustedDirectory(join(folder, 'loop'), 0o755)).toThrow('too many symbolic links');
   });
 
   it('refuses a directory that others can write to or replace', () => {

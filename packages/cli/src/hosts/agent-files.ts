@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFi
 import { dirname, parse, resolve } from 'node:path';
 import { parseAgentConfig } from '@lockstep/agent/config/agent-config';
 import { parseSettings } from '@lockstep/agent/config/setting';
+import { createTrustedDirectory } from '@lockstep/agent/directory/open-directory';
 import type { HostCredentials } from '@lockstep/contract/service-reports';
 import { type Document, isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { createLocalError } from '../failure.ts';
@@ -81,6 +82,7 @@ function addService(document: Document, name: string): void {
 
 /** Writes all files under temporary names, and then calls `commit` for each. */
 function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, path: string) => void): void {
+  if (process.geteuid?.() === 0) for (const { path } of files) prepareDirectoryAsRoot(path);
   const getTemporary = (path: string): string => `${path}.${process.pid}`;
   const forEach = (action: (file: PlannedFile) => void): void => {
     for (const file of files)
@@ -103,5 +105,15 @@ function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, p
     forEach(({ path }) => commit(getTemporary(path), path));
   } finally {
     for (const { path } of files) if (existsSync(getTemporary(path))) rmSync(getTemporary(path));
+  }
+}
+
+/** Another user who controls the path could redirect root's writes, or add a command that the agent would run as root. */
+function prepareDirectoryAsRoot(file: string): void {
+  try {
+    createTrustedDirectory(dirname(file), 0o755);
+  } catch (cause) {
+    if (!(cause instanceof Error)) throw cause;
+    throw createLocalError(`cannot write the file ${file}: ${cause.message}`, 'Correct the directory, or set -config.');
   }
 }
