@@ -102,6 +102,21 @@ test('rejects a modified cookie, and does not confuse cookies with tokens', asyn
     expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBeGreaterThanOrEqual(400);
 });
 
+test.each([
+  'sys/capabilities',
+  ...['lookup', 'renew', 'revoke', 'revoke-orphan'].map((name) => `auth/token/${name}`),
+  ...['lookup', 'unwrap', 'rewrap'].map((name) => `sys/wrapping/${name}`),
+])('%s treats a cookie in its body as an unknown token', async (path) => {
+  const { cookie } = await startSession();
+  const post = async (value = '') => {
+    const body = { token: `session,${value}`, ...(path === 'sys/capabilities' && { paths: ['a'] }) };
+    const { status, text } = await node.call('POST', path, { body });
+    return { status, text };
+  };
+  expect(await post(cookie.split('=')[1])).toEqual(await post('unknown'));
+  expect(await probe(cookie)).toBe(200);
+});
+
 test('no response or audit line contains the token or the cookie', async () => {
   const { token, cookie } = await startSession();
   const texts: string[] = [];

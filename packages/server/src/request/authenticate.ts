@@ -18,7 +18,7 @@ import {
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
-import type { Secret } from '@lockstep/contract/secret';
+import { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -126,6 +126,12 @@ export function findValidToken(
     mayTokenUseCountBeRolledBack(item, rollbackMs) ||
     (item.namespace !== token.namespace && hasInvalidEntity(host, item));
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
+}
+
+/** Like {@link findValidToken}, for a token in a request's field. A session is valid only as a cookie. */
+export function findValidTokenInField(host: TokenVerifier, text: string, nowMs: number): Token | undefined {
+  const named = Secret.fromText(text);
+  return isSessionCredential(named) ? undefined : findValidToken(host, named, nowMs);
 }
 
 /**

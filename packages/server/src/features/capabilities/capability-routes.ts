@@ -11,7 +11,6 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
-import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
@@ -26,7 +25,7 @@ import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
-import { resolvePermissions, findValidToken } from '../../request/authenticate.ts';
+import { resolvePermissions, findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
 import type { Authorizer, TokenVerifier } from '../../request/host-interfaces.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
@@ -86,7 +85,7 @@ function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
       summary: 'Read the capabilities of a token on the given paths',
       fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
       handle: async (call, fields) => {
-        const token = findValidToken(host, Secret.fromText(fields.token), call.now);
+        const token = findValidTokenInField(host, fields.token, call.now);
         const home = token === undefined ? undefined : findScope(host, getTokenNamespace(token));
         if (token === undefined || home === undefined || !isWithin(home, call.namespace.id))
           throw new LockstepError('invalid-input', 'invalid token');

@@ -64,7 +64,7 @@ export function resolveForwardingDestination(
   const inner = request.data['token'];
   if (wrappingPaths.test(path) && typeof inner === 'string' && inner !== '') {
     const wrapping = Secret.fromText(inner);
-    const isLocal = findValidToken(host, wrapping, now) !== undefined;
+    const isLocal = isSessionCredential(wrapping) || findValidToken(host, wrapping, now) !== undefined;
     return isLocal ? undefined : { vault, mount: undefined, as: 'caller', token: isLocalToken ? wrapping : token };
   }
   if (token === undefined) return undefined;

@@ -4,10 +4,9 @@ import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
 import { type Call, type Decision, defineEngine, type Engine, type Reply, type Route } from '@lockstep/contract/engine';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
-import { Secret } from '@lockstep/contract/secret';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { findValidToken } from '../../request/authenticate.ts';
+import { findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
 import type { TokenVerifier } from '../../request/host-interfaces.ts';
 import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
 import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';
@@ -110,8 +109,10 @@ interface WrappedResponse {
 }
 
 function requireWrapping(host: TokenVerifier, call: Call, tokenText: string): WrappedResponse {
-  const presented = tokenText === '' ? call.presentedToken : Secret.fromText(tokenText);
-  const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
+  const found =
+    tokenText === ''
+      ? call.presentedToken && findValidToken(host, call.presentedToken, call.now)
+      : findValidTokenInField(host, tokenText, call.now);
   if (found?.numUses !== 1) throw createInvalidWrappingTokenError();
   // As in OpenBao, the token's holder may use it from any namespace.
   const scope = readScope(host, getTokenNamespace(found));
