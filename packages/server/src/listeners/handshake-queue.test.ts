@@ -11,8 +11,10 @@ import { overloadedConnectionsPerNetworkMax } from './limits.ts';
 import { bindServer } from './port-sharing.ts';
 
 const handshakeMs = turnBudgets.handshake.ms;
-/** A handshake record with two bytes of content (RFC 8446, section 5.1). */
-const clientHello = Buffer.from([22, 3, 1, 0, 2, 1, 0]);
+/** Returns a handshake record (RFC 8446, section 5.1). */
+const toRecord = (...fragment: readonly number[]): number[] => [22, 3, 1, 0, fragment.length, ...fragment];
+/** A message of two bytes. Both its header and its body span two records. */
+const clientHello = Buffer.from([...toRecord(1, 0), ...toRecord(0, 2, 3), ...toRecord(3)]);
 
 /** A thread on a virtual clock that starts one handshake in each turn. */
 class Thread {
@@ -58,18 +60,37 @@ test('serves a burst that takes several seconds', () => {
   expect([thread.shedCount, thread.loop.timeMs]).toEqual([0, 800 * handshakeMs]);
 });
 
-test.each([0, 1, 6])('keeps the budget of a turn when many ClientHellos continue after %i bytes', async (sentBytes) => {
+test.each([0, 1, 6, 7, 10, 15, 20])(
+  'keeps the budget of a turn when many ClientHellos continue after %i bytes',
+  async (sentBytes) => {
+    const thread = new Thread();
+    const sockets = thread.connect(100, 'fleet', sentBytes);
+    while (!thread.loop.isIdle) thread.loop.runTurn();
+    expect(thread.loop.timeMs).toBe(0);
+    for (const socket of sockets) socket.push(clientHello.subarray(sentBytes));
+    await Promise.all(sockets.map((socket) => once(socket, 'readable')));
+    thread.loop.runTurn();
+    expect(thread.loop.timeMs).toBe(handshakeMs);
+    while (!thread.loop.isIdle) thread.loop.runTurn();
+    expect(thread.loop.timeMs).toBe(100 * handshakeMs);
+    expect(sockets[0]?.read()).toEqual(clientHello);
+  },
+);
+
+test.each([
+  ['an empty record', toRecord()],
+  ['a warning alert', [21, 3, 1, 0, 2, 1, 90]],
+  ['an alert inside its ClientHello', [...toRecord(1), 21, 3, 1, 0, 2, 1, 90]],
+  ['the header of an SSL 2 ClientHello', [0x80, 46, 1, 3, 3]],
+  ['another handshake message', toRecord(0, 0, 0, 0)],
+  ['an oversized ClientHello', toRecord(1, 1, 0, 0)],
+  ['too many records', [toRecord(1, 0, 4, 0), ...Array.from({ length: 500 }, () => toRecord(0))].flat()],
+])('closes a connection that sends %s, without a handshake', (_name, bytes) => {
   const thread = new Thread();
-  const sockets = thread.connect(100, 'fleet', sentBytes);
-  while (!thread.loop.isIdle) thread.loop.runTurn();
-  expect(thread.loop.timeMs).toBe(0);
-  for (const socket of sockets) socket.push(clientHello.subarray(sentBytes));
-  await Promise.all(sockets.map((socket) => once(socket, 'readable')));
+  const [socket] = thread.connect(1, 'flood', 0);
+  socket?.push(Buffer.from(bytes));
   thread.loop.runTurn();
-  expect(thread.loop.timeMs).toBe(handshakeMs);
-  while (!thread.loop.isIdle) thread.loop.runTurn();
-  expect(thread.loop.timeMs).toBe(100 * handshakeMs);
-  expect(sockets[0]?.read()).toEqual(clientHello);
+  expect([socket?.destroyed, thread.loop.timeMs]).toEqual([true, 0]);
 });
 
 test('closes a connection that ends or stays silent, without a handshake', async () => {

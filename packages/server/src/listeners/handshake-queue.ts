@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import type { Task, TurnScheduler } from '../request/overload/turn-scheduler.ts';
-import { awaitFirstRecord, hasFirstRecord } from './first-tls-record.ts';
+import { awaitClientHello, hasClientHello } from './client-hello.ts';
 import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax } from './limits.ts';
 
 export interface HandshakeQueueOptions {
@@ -37,13 +37,13 @@ export class HandshakeQueue {
     this.#tasks = options.scheduler.getWaiting('handshake');
   }
 
-  /** Calls `startHandshake` when the connection's turn has come and its first TLS record has arrived, or closes it. */
+  /** Calls `startHandshake` when the connection's turn has come and its whole ClientHello has arrived, or closes it. */
   add(socket: Socket, network: string, startHandshake: () => void): void {
     this.#options.scheduler.recordAccept();
     // OpenSSL answers a late ClientHello when it arrives, outside of any budget. A busy client sends hundreds at once.
     this.#enqueue(socket, network, () => {
-      if (hasFirstRecord(socket)) startHandshake();
-      else awaitFirstRecord(socket, () => this.#enqueue(socket, network, startHandshake));
+      if (hasClientHello(socket)) startHandshake();
+      else awaitClientHello(socket, () => this.#enqueue(socket, network, startHandshake));
     });
   }
 

@@ -83,6 +83,9 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
+/** Bounds of a ClientHello, which is buffered until it is complete. One with a post-quantum key share has about 2 KiB. */
+export const clientHelloBytesMax: number = 32 * KiB;
+export const clientHelloRecordsMax = 64;
 /** Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once. */
 export const overloadedConnectionsPerNetworkMax = 64;
 /** Most waiting connections that are shed for each handshake, because closing a thousand at once would delay Raft. */
@@ -161,3 +164,5 @@ export const subscriberPingIntervalMs = 30_000;
 export const bytesFromSubscriberBetweenPingsMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const webSocketCloseReasonBytesMax = 123;
+/** Maximum form of a POST to the OIDC authorization page. As a query it can grow threefold, and must fit in `headerBytesMax`. */
+export const authorizationFormBytesMax: number = 16 * KiB;
