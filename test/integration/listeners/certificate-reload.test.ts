@@ -107,6 +107,17 @@ test.each<[string, string, (directory: string) => void]>([
   expect(node.logged).toMatch(new RegExp(`certificate-reload-failed.*${reason}`));
 });
 
+test('logs the expiry of a certificate in use, and reports its validity period', async () => {
+  switchTo('first');
+  await node.server.reloadCertificates();
+  const { validFromDate, validToDate } = await fetchCertificate('http', getAddress('http'));
+  const period = { not_before: validFromDate.toISOString(), expires: validToDate.toISOString() };
+  expect(await node.data('GET', 'sys/diagnostics')).toMatchObject({ nodes: [{ certificates: [period, period] }] });
+  node.advance(validToDate.getTime() - Date.now());
+  const pattern = new RegExp(`certificate-refused-by-clients.*it expired at ${period.expires}`, 'g');
+  await expect.poll(() => node.logged.match(pattern)?.length).toBe(transports.length);
+});
+
 test('a node renews its own certificate with the same key, names and CA, but not a forged one', async () => {
   const cluster = await TestCluster.create({ nodes: 0 });
   onTestFinished(() => cluster.close());

@@ -26,6 +26,12 @@ test.each([
   [{ age_ms: 9_000, health: { ...health, server_time_utc: health.server_time_utc - 9 } }, /^$/],
   [{ age_ms: 9_000 }, /^problem: node-1: its clock is 9 s off/],
   [{ certificates: [{ ...certificate, expires: '2026-01-02T00:00:00Z' }] }, /^warning: .* expires 2026-01-02/],
+  [{ certificates: [{ ...certificate, expires: '2025-12-31T00:00:00Z' }] }, /^problem: .* expired 2025-12-31/],
+  [
+    { certificates: [certificate, { ...certificate, not_before: '2026-01-02T00:00:00Z' }] },
+    /^problem: .* not valid before 2026-01-02/,
+  ],
+  [{ certificates: [{ ...certificate, not_before: '2025-12-31T00:00:00Z' }] }, /^$/],
   [{ certificates: [{ ...certificate, reload_error: 'no key' }] }, /^problem: .* its grpc certificate.*no key$/],
   [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, /^warning: node-1 can't use the seal aws/],
   [{ audit_devices: { 'file/': {} } }, /^warning: only one audit device on node-1/],

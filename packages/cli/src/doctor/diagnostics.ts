@@ -41,6 +41,14 @@ function listExpiries(node: JsonObject): readonly number[] {
   return listObjects(node, 'certificates').map(({ expires }) => Date.parse(formatValue(expires)));
 }
 
+/** Returns the time from which all of a node's certificates are valid. An older build does not report it. */
+function findLatestStart(node: JsonObject): Date | undefined {
+  const starts = listObjects(node, 'certificates').flatMap(({ not_before: time }) =>
+    typeof time === 'string' ? Date.parse(time) : [],
+  );
+  return starts.length === 0 ? undefined : new Date(Math.max(...starts));
+}
+
 function listObjects(parent: JsonObject | undefined, field: string): readonly JsonObject[] {
   return [parent?.[field]].flat().filter(isJsonObject);
 }
@@ -56,6 +64,7 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
     address: formatValue(node['api_address']),
     health,
     clockOffSeconds: Number(health['server_time_utc']) - (now.getTime() - Number(node['age_ms'])) / 1000,
+    certificateStarts: findLatestStart(node),
     certificateEnds: expiries.length === 0 ? undefined : new Date(Math.min(...expiries)),
     version: formatValue(health['build_version']),
   };

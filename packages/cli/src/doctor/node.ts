@@ -15,6 +15,7 @@ export interface NodeProbeResult {
   readonly failure?: CliError | undefined;
   /** The node's clock minus this machine's, in seconds. Either clock may be the wrong one. */
   readonly clockOffSeconds: number;
+  readonly certificateStarts?: Date | undefined;
   readonly certificateEnds: Date | undefined;
   readonly version: string;
 }
@@ -75,19 +76,18 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
 }
 
-/** Warns about a certificate that has expired or soon will. */
+/** Reports a certificate that is not valid now, and warns about one that expires soon. */
 export function diagnoseCertificate(
-  { name, certificateEnds: expiry }: NodeProbeResult,
+  { name, certificateStarts: start, certificateEnds: expiry }: NodeProbeResult,
   now: Date,
   fix: string,
 ): readonly DoctorFinding[] {
+  const subject = `${name}: its TLS certificate`;
+  if (start !== undefined && now < start)
+    return [createProblemFinding(`${subject} is not valid before ${start.toISOString()}`, fix)];
   if (expiry === undefined || expiry.getTime() - now.getTime() >= expiryWarningMs) return [];
-  return [
-    createWarningFinding(
-      `${name}: its TLS certificate ${expiry < now ? 'expired' : 'expires'} ${expiry.toISOString()}`,
-      fix,
-    ),
-  ];
+  if (expiry < now) return [createProblemFinding(`${subject} expired ${expiry.toISOString()}`, fix)];
+  return [createWarningFinding(`${subject} expires ${expiry.toISOString()}`, fix)];
 }
 
 /** Diagnoses a node that is joining, not initialized or fenced. The other checks would mislead for such a node. */
@@ -140,14 +140,14 @@ export async function probeNode(
   { name, address }: Pick<NodeProbeResult, 'name' | 'address'>,
 ): Promise<NodeProbeResult> {
   const from = Date.now();
-  const [{ health, failure }, expiry] = await Promise.all([
+  const [{ health, failure }, presented] = await Promise.all([
     fetchHealth(api.at(address)),
-    fetchCertificateExpiry(address),
+    fetchValidityPeriod(address),
   ]);
   const middle = (from + Date.now()) / 2_000;
   // A plaintext request may have failed because the port serves TLS.
   const triesTls = failure !== undefined && address.startsWith('http:');
-  const certificateEnds = triesTls ? await fetchCertificateExpiry(address.replace('http:', 'https:')) : expiry;
+  const period = triesTls ? await fetchValidityPeriod(address.replace('http:', 'https:')) : presented;
   const at = Number(health?.['server_time_utc'] ?? middle);
   return {
     name,
@@ -155,7 +155,8 @@ export async function probeNode(
     health,
     failure,
     clockOffSeconds: at - middle,
-    certificateEnds,
+    certificateStarts: period?.start,
+    certificateEnds: period?.end,
     version: formatValue(health?.['build_version']),
   };
 }
@@ -171,15 +172,16 @@ export async function fetchHealth(api: ApiClient): Promise<Pick<NodeProbeResult,
 
 const handshakeMs = 5_000;
 
-/** Reads the TLS certificate's expiry without verifying it. The `sys/health` request does the verification. */
-async function fetchCertificateExpiry(address: string): Promise<Date | undefined> {
+/** Reads the TLS certificate's validity period without verifying it. The `sys/health` request does the verification. */
+async function fetchValidityPeriod(address: string): Promise<{ readonly start: Date; readonly end: Date } | undefined> {
   const url = URL.parse(address);
   if (url?.protocol !== 'https:') return undefined;
   return await new Promise((resolve) => {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const socket = connect({ host, port: Number(url.port || 443), rejectUnauthorized: false }, () => {
-      const expiry = new Date(socket.getPeerCertificate().valid_to);
-      resolve(Number.isNaN(expiry.getTime()) ? undefined : expiry);
+      const certificate = socket.getPeerCertificate();
+      const [start, end] = [new Date(certificate.valid_from), new Date(certificate.valid_to)];
+      resolve(Number.isNaN(end.getTime()) ? undefined : { start, end });
       socket.destroy();
     });
     socket.setTimeout(handshakeMs, () => socket.destroy());

@@ -3,7 +3,7 @@ import { certificateFilePollIntervalMs } from '../listeners/limits.ts';
 import type { Logger } from '../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../telemetry/metrics/certificate-gauges.ts';
 import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
-import { findCertificateProblem, findValidityProblem, getCertificateExpiryMs } from './listener-certificate.ts';
+import { findCertificateProblem, findValidityProblem, getValidityPeriod } from './listener-certificate.ts';
 
 interface CertificateReloaderOptions {
   readonly transport: 'http' | 'grpc';
@@ -24,11 +24,13 @@ export class CertificateReloader implements Disposable {
   #active: ListenerTls;
   #lastProblem: string | undefined;
   #reportedProblem: string | undefined;
+  #validityProblem: string | undefined;
   #pending: Promise<void> | undefined;
 
   constructor(options: CertificateReloaderOptions) {
     this.#options = options;
     this.#active = options.tls;
+    this.#checkValidity();
     this.#timer = setInterval(() => {
       if (this.#pending === undefined) void this.#check();
     }, certificateFilePollIntervalMs).unref();
@@ -37,7 +39,7 @@ export class CertificateReloader implements Disposable {
   get status(): ListenerCertificateStatus {
     return {
       transport: this.#options.transport,
-      expiresMs: getCertificateExpiryMs(this.#active.certPem),
+      ...getValidityPeriod(this.#active.certPem),
       reloadError: this.#reportedProblem,
     };
   }
@@ -63,8 +65,18 @@ export class CertificateReloader implements Disposable {
         this.#lastProblem = problem;
         this.#pending = undefined;
         if (isConfirmed && problem !== this.#reportedProblem) this.#report();
+        this.#checkValidity();
       });
     return this.#pending;
+  }
+
+  /** Logs once that the certificate in use is expired or not yet valid. The node runs on, so that the cluster keeps a voter. */
+  #checkValidity(): void {
+    const { log, transport, wallMs } = this.#options;
+    const reason = findValidityProblem(this.#active.certPem, wallMs());
+    if (reason !== undefined && reason !== this.#validityProblem)
+      log.error('certificate-refused-by-clients', { transport, reason });
+    this.#validityProblem = reason;
   }
 
   #report(): void {

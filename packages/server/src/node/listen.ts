@@ -5,7 +5,6 @@ import { startCaConfigMapPublisher } from './publish-ca.ts';
 import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import { type ApiListenerHooks, type ApiListeners, startApiListeners } from './api-listeners.ts';
-import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
 import { listInterfaceAddresses } from '../request/outbound/cluster-addresses.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
@@ -49,7 +48,6 @@ export async function startListeners(
     getJoinCredentials: createJoinCredentialsSource(node),
     nowMs,
   };
-  logCertificateValidityErrors(config, log, node.wallMs());
   if (config.http.allowsUnauthenticatedGenerateRoot === true)
     log.warn('unauthenticated-generate-root', { port: config.http.port });
   if (listInterfaceAddresses() === undefined) log.error('network-interfaces-unavailable', {});

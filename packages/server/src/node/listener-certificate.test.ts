@@ -4,8 +4,9 @@ import { encodePem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { testCertificate } from '../listeners/test-certificate.fixture.ts';
 import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/cluster-ca.ts';
-import { logCertificateValidityErrors, findCertificateProblem } from './listener-certificate.ts';
+import { findCertificateProblem } from './listener-certificate.ts';
 import { createLogger } from '../telemetry/log.ts';
+import { CertificateReloader } from './certificate-reloader.ts';
 
 const nowMs = Date.UTC(2026, 11, 1);
 const random = (size: number): Buffer => randomBytes(size);
@@ -14,6 +15,7 @@ const keyPem = encodePem('PRIVATE KEY', key.pkcs8);
 const createCertificate = (hosts: readonly string[]): string =>
   encodePem('CERTIFICATE', createSelfSignedCertificate(key, { name: 'node-1', hosts, nowMs, random }));
 const certPem = createCertificate(['node-1.example.com']);
+const listener = { transport: 'http', tls: { certPem, keyPem }, setCertificate: () => undefined } as const;
 
 function createWithUsage(usage: string): { certPem: string; keyPem: string } {
   const command = `req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=a -addext subjectAltName=DNS:a -addext extendedKeyUsage=${usage}`;
@@ -41,12 +43,17 @@ test.each([
 ])('after %i days: "%s"', (days, reason) => {
   let logged = '';
   const log = createLogger({ node: 'node-1', wallMs: () => nowMs, write: (line) => (logged += line) });
-  const listener = { host: '127.0.0.1', port: 0, tls: { certPem, keyPem } };
-  logCertificateValidityErrors(
-    { http: listener, grpc: { ...listener, tls: undefined } },
-    log,
-    nowMs + days * 86_400_000,
-  );
+  using _reloader = new CertificateReloader({ ...listener, log, wallMs: () => nowMs + days * 86_400_000 });
   if (reason === '') expect(logged).toBe('');
   else expect(JSON.parse(logged)).toMatchObject({ transport: 'http', reason: expect.stringContaining(reason) });
+});
+
+test('logs once that the certificate has expired while the node runs', async () => {
+  let [logged, timeMs] = ['', nowMs];
+  const log = createLogger({ node: 'node-1', wallMs: () => timeMs, write: (line) => (logged += line) });
+  using reloader = new CertificateReloader({ ...listener, log, wallMs: () => timeMs });
+  timeMs = reloader.status.expiresMs + 1;
+  await reloader.reload();
+  await reloader.reload();
+  expect(logged.match(/certificate-refused-by-clients.*it expired at/g) ?? []).toHaveLength(1);
 });

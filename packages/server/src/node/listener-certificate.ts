@@ -1,8 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
-import type { ListenerTls, NodeConfig } from './config.ts';
-import type { Logger } from '../telemetry/log.ts';
+import type { ListenerTls } from './config.ts';
 
 /** The OIDs of `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
 const serverUsages: ReadonlySet<string> = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);
@@ -27,21 +26,6 @@ export function findCertificateProblem({ certPem, keyPem }: ListenerTls): string
   return undefined;
 }
 
-/**
- * Logs an error for each listener certificate that is expired or not yet valid. The node still starts, so that the
- * cluster does not lose a voter.
- */
-export function logCertificateValidityErrors(
-  { http, grpc }: Pick<NodeConfig, 'http' | 'grpc'>,
-  log: Logger,
-  nowMs: number,
-): void {
-  for (const [transport, { tls }] of Object.entries({ http, grpc })) {
-    const reason = tls === undefined ? undefined : findValidityProblem(tls.certPem, nowMs);
-    if (reason !== undefined) log.error('certificate-refused-by-clients', { transport, reason });
-  }
-}
-
 /** Returns a reason if the first certificate of a PEM chain is expired or not yet valid. */
 export function findValidityProblem(certPem: string, nowMs: number): string | undefined {
   const { validFromDate, validToDate } = new X509Certificate(certPem);
@@ -49,9 +33,10 @@ export function findValidityProblem(certPem: string, nowMs: number): string | un
   return nowMs < validFromDate.getTime() ? `it is not valid before ${validFromDate.toISOString()}` : undefined;
 }
 
-/** Returns the expiry of the first certificate of a PEM chain, in milliseconds since the Unix epoch. */
-export function getCertificateExpiryMs(certPem: string): number {
-  return new X509Certificate(certPem).validToDate.getTime();
+/** Returns the validity period of the first certificate of a PEM chain, in milliseconds since the Unix epoch. */
+export function getValidityPeriod(certPem: string): { readonly notBeforeMs: number; readonly expiresMs: number } {
+  const { validFromDate, validToDate } = new X509Certificate(certPem);
+  return { notBeforeMs: validFromDate.getTime(), expiresMs: validToDate.getTime() };
 }
 
 /** Returns the host names and IP addresses that the first certificate of a PEM chain does not cover. */

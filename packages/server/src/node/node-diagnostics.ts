@@ -60,8 +60,9 @@ async function readStatus(
     seals: await readOwnRoute(node, 'sys/seals'),
     seal_errors: await testTokenSeals(node, sealTests),
     audit_devices: listAuditDevices(node),
-    certificates: [...node.certificates].map(({ status: { transport, expiresMs, reloadError = '' } }) => ({
+    certificates: [...node.certificates].map(({ status: { transport, notBeforeMs, expiresMs, reloadError = '' } }) => ({
       transport,
+      not_before: new Date(notBeforeMs).toISOString(),
       expires: new Date(expiresMs).toISOString(),
       reload_error: reloadError,
     })),

@@ -2,7 +2,8 @@ import { Gauge, type Registry } from 'prom-client';
 
 export interface ListenerCertificateStatus {
   readonly transport: string;
-  /** Expiry of the certificate in use, in milliseconds since the Unix epoch. */
+  /** The validity period of the certificate in use, in milliseconds since the Unix epoch. */
+  readonly notBeforeMs: number;
   readonly expiresMs: number;
   /** The reason why the certificate files are unusable, if they are. */
   readonly reloadError: string | undefined;
