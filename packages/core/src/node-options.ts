@@ -85,6 +85,8 @@ export interface NodeOptions {
   readonly onHostRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Handles requests sent with `Consensus.callMember`. Must call `done` once and must not throw. */
   readonly onMemberRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
+  /** Like `onMemberRequest`, for requests with `isTlsOnly`. The sender may have only a member's stolen disk. */
+  readonly onTlsOnlyRequest?: (request: Uint8Array, done: (response: Uint8Array) => void) => void;
   /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;
 }

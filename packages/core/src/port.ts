@@ -104,6 +104,11 @@ export interface AppLayerRequestToMember {
   readonly data: Uint8Array;
   /** Time after which the outcome is `unknown`. */
   readonly timeoutMs: number;
+  /**
+   * Does not use the cluster's keys, so either node may be sealed. Whoever has a member's disk can read and forge the request and
+   * its response. The recipient's build must support fact version 9.
+   */
+  readonly isTlsOnly?: boolean;
 }
 
 export type ProposeOutcome =

@@ -34,6 +34,7 @@ export function toAutopilotQueryOutcome(response: LeaderRequestOutcome): Autopil
 }
 
 export function toAppLayerRequestOutcome(response: LeaderRequestOutcome): AppLayerRequestOutcome {
+  if (response.kind === 'tls-only') return { kind: 'host', data: response.data };
   return response.kind === 'host' || response.kind === 'refused' ? response : { kind: 'unknown' };
 }
 

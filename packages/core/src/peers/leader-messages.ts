@@ -26,9 +26,12 @@ export type LeaderRequest =
    * Carries an opaque request to the application layer on any member, not only the leader. The response has the kind
    * `host`.
    */
-  | { readonly kind: 'member'; readonly data: Uint8Array };
+  | { readonly kind: 'member'; readonly data: Uint8Array }
+  /** Like `member`, but only TLS protects it, so sealed nodes can exchange it. The response has the same kind. */
+  | { readonly kind: 'tls-only'; readonly data: Uint8Array };
 
 export type LeaderResponse =
+  | { readonly kind: 'tls-only'; readonly data: Uint8Array }
   /** The change has taken effect. `index` is the new membership index. */
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }

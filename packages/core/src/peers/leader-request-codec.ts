@@ -10,7 +10,9 @@ import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 
 /*
  *   request := 1 change:bytes ifMembershipIndex:u53 votersMin:u53 | 2 data:bytes | 3 to:u53 | 4 | 5 | 6 data:bytes
+ *              | 7 data:bytes | 8 data:bytes
  *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
+ *               | 8 data:bytes
  *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership
  *             hasMemberList:u8 memberList:bytes?
  *             count:u16 (node:u53 match:u53 wasHeard:u8 silentMs:u53? isBehindLog:u8)*
@@ -73,6 +75,10 @@ export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest):
       writer.u8(7);
       writer.blob(request.data);
       return;
+    case 'tls-only':
+      writer.u8(8);
+      writer.blob(request.data);
+      return;
     default:
       request satisfies never;
   }
@@ -100,6 +106,8 @@ export function readLeaderRequest(reader: FrameReader): LeaderRequest {
       return { kind: 'host', data: reader.blob('host request') };
     case 7:
       return { kind: 'member', data: reader.blob('member request') };
+    case 8:
+      return { kind: 'tls-only', data: reader.blob('member request') };
     default:
       throw reader.refusal(`has a leader request of unknown kind ${kind}`);
   }
@@ -139,6 +147,10 @@ export function writeLeaderResponse(writer: FrameWriter, response: LeaderRespons
       writer.u8(7);
       writer.blob(response.data);
       return;
+    case 'tls-only':
+      writer.u8(8);
+      writer.blob(response.data);
+      return;
     default:
       response satisfies never;
   }
@@ -163,6 +175,8 @@ export function readLeaderResponse(reader: FrameReader): LeaderResponse {
       return { kind: 'autopilot', view: readView(reader), condition: readAutopilotReport(reader) };
     case 7:
       return { kind: 'host', data: reader.blob('host response') };
+    case 8:
+      return { kind: 'tls-only', data: reader.blob('member response') };
     default:
       throw reader.refusal(`has a leader response of unknown kind ${kind}`);
   }

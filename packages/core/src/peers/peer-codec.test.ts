@@ -156,7 +156,7 @@ const request: fc.Arbitrary<LeaderRequest> = fc.oneof(
   fc.record({ kind: fc.constant('control' as const), data: bytes }),
   fc.record({ kind: fc.constant('transfer-leader' as const), to: nodeId }),
   fc.constant({ kind: 'members' as const }),
-  fc.record({ kind: fc.constantFrom('host' as const, 'member' as const), data: bytes }),
+  fc.record({ kind: fc.constantFrom('host' as const, 'member' as const, 'tls-only' as const), data: bytes }),
   fc.constant({ kind: 'autopilot' as const }),
 );
 const view: fc.Arbitrary<LeaderClusterView> = fc.record({
@@ -195,7 +195,7 @@ const response: fc.Arbitrary<LeaderResponse> = fc.oneof(
   fc.record({ kind: fc.constant('appended' as const), index: u53, term: u53 }),
   fc.record({ kind: fc.constant('transferred' as const), to: nodeId, term: u53 }),
   fc.record({ kind: fc.constant('members' as const), view }),
-  fc.record({ kind: fc.constant('host' as const), data: bytes }),
+  fc.record({ kind: fc.constantFrom('host' as const, 'tls-only' as const), data: bytes }),
   fc.record({ kind: fc.constant('autopilot' as const), view, condition }),
   fc.record({
     kind: fc.constant('refused' as const),

@@ -39,7 +39,7 @@ const unproven: LeaderResponse = {
  * This protects against an attacker who has stolen a member's disk. The attacker cannot write data. Even as leader, the
  * attacker cannot read proposals or forge a read index.
  *
- * Raft messages and error responses use only TLS, because sealed nodes must be able to send them.
+ * Raft messages, error responses and `tls-only` requests use only TLS, because sealed nodes must be able to send them.
  */
 export class EncryptedPeerChannel {
   readonly #options: EncryptedPeerChannelOptions;
@@ -215,12 +215,13 @@ export class EncryptedPeerChannel {
       case 'rolled-back':
         return true;
       case 'leader-request':
+        if (message.ask.kind === 'tls-only') return false;
         return message.ask.kind !== 'control' || !this.#options.machine.isBootstrapEntry(message.ask.data);
       case 'proposed':
       case 'read-index-reply':
         return message.outcome.kind !== 'refused';
       case 'leader-response':
-        return message.answer.kind !== 'refused';
+        return message.answer.kind !== 'refused' && message.answer.kind !== 'tls-only';
       default:
         return false;
     }

@@ -65,3 +65,12 @@ test('reports an unknown outcome if the self-removal has additional steps', () =
   calls.expire();
   expect(outcomes).toEqual([{ kind: 'unknown' }]);
 });
+
+test.each([true, false])('accepts a TLS-only response only to such a request (%s)', (isTlsOnly) => {
+  const { calls } = createClient();
+  const outcomes: LeaderRequestOutcome[] = [];
+  const data = new Uint8Array(1);
+  calls.requestMember({ to: other, data, timeoutMs: 1, isTlsOnly }, (outcome) => outcomes.push(outcome));
+  calls.handleResponse(other, 1, { kind: 'tls-only', data });
+  expect(outcomes).toEqual(isTlsOnly ? [{ kind: 'tls-only', data }] : []);
+});

@@ -77,13 +77,14 @@ export class LeaderClient {
   }
 
   /** Sends an opaque request to another member, without retrying. Calls `done` exactly once. */
-  requestMember({ to, data, timeoutMs }: AppLayerRequestToMember, done: Done): void {
+  requestMember({ to, data, timeoutMs, isTlsOnly = false }: AppLayerRequestToMember, done: Done): void {
     if (this.#isClosed) return done({ kind: 'unknown' });
     if (data.length > transactionBytesMax)
       return done({ kind: 'refused', reason: 'too-large', text: 'the request to the member is too large' });
     if (this.#inFlight.size >= pendingAdminRequestsMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for other members' });
-    const waiting = { request: { kind: 'member', data }, done, deadlineMs: 0, refused: noLeader } as const;
+    const kind = isTlsOnly ? 'tls-only' : 'member';
+    const waiting = { request: { kind, data }, done, deadlineMs: 0, refused: noLeader } as const;
     this.#send(to, waiting, timeoutMs);
     this.#options.wake();
   }
@@ -91,13 +92,15 @@ export class LeaderClient {
   receive(from: NodeId, id: number, request: LeaderRequest): void {
     const respond = (sent: LeaderResponse): void =>
       this.#options.send(from, { kind: 'leader-response', id, answer: sent });
-    if (request.kind !== 'member' && this.#options.core.role !== 'leader') return respond(noLeader);
+    if (!isForAnyMember(request) && this.#options.core.role !== 'leader') return respond(noLeader);
     this.#options.handle(request, respond);
   }
 
   handleResponse(from: NodeId, id: number, response: LeaderResponse): void {
     const sent = this.#inFlight.get(id);
     if (sent === undefined || sent.leader !== from) return;
+    // A sender without the cluster's keys must not answer a request that was encrypted with them.
+    if (response.kind === 'tls-only' && sent.waiting.request.kind !== 'tls-only') return;
     this.#inFlight.delete(id);
     this.#settle(sent.waiting, response, from);
   }
@@ -165,7 +168,7 @@ export class LeaderClient {
   }
 
   #settle(waiting: QueuedRequest, response: LeaderResponse, by: NodeId): void {
-    if (waiting.request.kind === 'member') return waiting.done(response);
+    if (isForAnyMember(waiting.request)) return waiting.done(response);
     if (response.kind !== 'refused' || !retryableReasons.has(response.reason) || this.#isClosed)
       return waiting.done(response);
     this.#refusedBy = by;
@@ -193,4 +196,8 @@ export class LeaderClient {
     this.#waiting = [];
     return all;
   }
+}
+
+function isForAnyMember({ kind }: LeaderRequest): boolean {
+  return kind === 'member' || kind === 'tls-only';
 }

@@ -39,6 +39,7 @@ export interface LeaderRequestServiceOptions
   readonly autopilot?: AutopilotHost;
   readonly onHostRequest?: NodeOptions['onHostRequest'];
   readonly onMemberRequest?: NodeOptions['onMemberRequest'];
+  readonly onTlsOnlyRequest?: NodeOptions['onTlsOnlyRequest'];
   readonly disk: Pick<DiskHealthMonitor, 'getReport' | 'getStoredIndex'>;
   readonly enter: (run: () => void) => void;
 }
@@ -212,6 +213,10 @@ export class LeaderRequestService {
         return this.#callHost(this.#options.onHostRequest, request.data, done);
       case 'member':
         return this.#callHost(this.#options.onMemberRequest, request.data, done);
+      case 'tls-only':
+        return this.#callHost(this.#options.onTlsOnlyRequest, request.data, (response) =>
+          done(response.kind === 'host' ? { ...response, kind: 'tls-only' } : response),
+        );
       default:
         return request satisfies never;
     }
