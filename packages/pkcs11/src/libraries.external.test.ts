@@ -206,7 +206,7 @@ describe('a PKCS#11 library', () => {
   });
 
   test('bounds the queue of a library that hangs, and ends its process', async () => {
-    libraries = new Pkcs11Libraries(hsm.environment, 3_000);
+    libraries = new Pkcs11Libraries(hsm.environment, { timeoutMs: 3_000 });
     await expect.poll(() => sign()).toHaveLength(64);
     const pid = hsm.listCalls('C_Sign').at(-1);
     hsm.setFault('hang');

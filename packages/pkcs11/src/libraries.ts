@@ -1,9 +1,18 @@
 import { createHash } from 'node:crypto';
+import { assert } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { LibraryProcess } from './library-process.ts';
 import { processesMax, queuedRequestsMax, rejectedPinsMax, requestTimeoutMs } from './limits.ts';
-import { type ChildRequest, describeToken, Pkcs11Error, type TokenOperations, type TokenSelector } from './protocol.ts';
+import { createProcessLoginGuard, type LoginGuard } from './login-guard.ts';
+import {
+  type ChildRequest,
+  type ChildResponse,
+  describeToken,
+  Pkcs11Error,
+  type TokenOperations,
+  type TokenSelector,
+} from './protocol.ts';
 
 /** A token, and the PIN of its user. An empty PIN skips the login. */
 export interface TokenLogin {
@@ -23,20 +32,26 @@ interface TokenQueue {
 /**
  * A node's access to PKCS#11 tokens. Each token gets a child process at its first use, so that one which hangs does not delay
  * another, such as the seal of this node's region.
- *
- * A PIN that a token has rejected is never sent to that token again, because tokens lock after a few failures. So a node
- * must have only one instance.
  */
 export class Pkcs11Libraries {
   readonly #environment: { readonly [name: string]: string };
   readonly #timeoutMs: number;
   readonly #queues = new Map<string, TokenQueue>();
-  readonly #rejectedLogins = new Set<string>();
+  readonly #guard: LoginGuard;
   readonly #acceptedLogins = new Set<string>();
+  #rejectedCount = 0;
+  #logOutCount = 0;
   #isClosed = false;
 
   /** @param environment - The whole environment of the child processes. */
-  constructor(environment: { readonly [name: string]: string }, timeoutMs: number = requestTimeoutMs) {
+  constructor(
+    environment: { readonly [name: string]: string },
+    {
+      timeoutMs = requestTimeoutMs,
+      guard = createProcessLoginGuard(),
+    }: { readonly timeoutMs?: number; readonly guard?: LoginGuard } = {},
+  ) {
+    this.#guard = guard;
     this.#environment = environment;
     this.#timeoutMs = timeoutMs;
   }
@@ -57,7 +72,7 @@ export class Pkcs11Libraries {
     if (queue.queued >= queuedRequestsMax)
       throw new Pkcs11Error('unavailable', `too many requests are waiting for ${describeToken(login.token)}`);
     queue.queued += 1;
-    const request = { token: login.token, pin: login.pin.reveal(), operation, argument };
+    const request = { token: login.token, pin: login.pin.reveal(), operation, argument, mayLogIn: false };
     const result = queue.tail.then(() => (signal.aborted ? undefined : this.#send(queue, login, request)));
     queue.tail = result.catch(() => undefined).finally(() => void (queue.queued -= 1));
     try {
@@ -72,6 +87,7 @@ export class Pkcs11Libraries {
 
   /** Ends the child processes, which hold sessions and PINs. A later call starts its process again. */
   logOut(): void {
+    this.#logOutCount += 1;
     for (const queue of this.#queues.values()) queue.process.stop();
   }
 
@@ -98,24 +114,34 @@ export class Pkcs11Libraries {
     this.#queues.delete(id);
   }
 
-  async #send(queue: TokenQueue, tokenLogin: TokenLogin, request: ChildRequest): Promise<unknown> {
+  async #send(queue: TokenQueue, login: TokenLogin, request: ChildRequest): Promise<unknown> {
     if (this.#isClosed) throw new Pkcs11Error('unavailable', 'the node is stopping');
-    const login = createHash('sha256').update(getTokenId(tokenLogin)).update(request.pin).digest('base64');
-    if (!this.#rejectedLogins.has(login)) {
-      if (this.#rejectedLogins.size >= rejectedPinsMax && !this.#acceptedLogins.has(login))
-        throw new Pkcs11Error('misconfigured', 'tokens have rejected too many PINs; restart the node');
-      const response = await queue.process.send(request);
-      if ('result' in response) {
-        this.#acceptedLogins.add(login);
-        return response.result;
-      }
-      if (response.reason !== 'wrong-pin') throw new Pkcs11Error(response.reason, response.message);
-      this.#rejectedLogins.add(login);
-    }
-    throw new Pkcs11Error(
-      'wrong-pin',
-      `${describeToken(request.token)} rejected the PIN; to avoid locking the token, the node does not try this PIN again until it restarts`,
-    );
+    const first = await queue.process.send(request);
+    const response = 'loginTo' in first ? await this.#sendWithLogin(queue, login, request, first.loginTo) : first;
+    assert(!('loginTo' in response), 'a request that may log in does not ask to');
+    if ('result' in response) return response.result;
+    throw new Pkcs11Error(response.reason, response.message);
+  }
+
+  #sendWithLogin(
+    queue: TokenQueue,
+    { token, pin }: TokenLogin,
+    request: ChildRequest,
+    tokenId: string,
+  ): Promise<ChildResponse> {
+    const digest = createHash('sha256').update(`${tokenId}\0`).update(request.pin).digest('base64');
+    if (this.#rejectedCount >= rejectedPinsMax && !this.#acceptedLogins.has(digest))
+      throw new Pkcs11Error('misconfigured', 'tokens have rejected too many PINs; restart the node');
+    const logOutCount = this.#logOutCount;
+    const send = async (): Promise<ChildResponse | undefined> => {
+      if (logOutCount !== this.#logOutCount) throw new Pkcs11Error('unavailable', 'the node was sealed or is stopping');
+      const response = await queue.process.send({ ...request, mayLogIn: true });
+      if ('result' in response) this.#acceptedLogins.add(digest);
+      if (!('reason' in response) || response.reason !== 'wrong-pin') return response;
+      this.#rejectedCount += 1;
+      return undefined;
+    };
+    return this.#guard.logIn({ tokenId, tokenName: describeToken(token), pin, send });
   }
 }
 

@@ -56,9 +56,15 @@ export interface ChildRequest {
   readonly pin: Uint8Array;
   readonly operation: keyof TokenOperations;
   readonly argument: unknown;
+  /** If false, the child process responds with `loginTo` instead of sending the PIN to the token. */
+  readonly mayLogIn: boolean;
 }
 
-export type ChildResponse = { readonly result: unknown } | { readonly reason: Pkcs11Failure; readonly message: string };
+export type ChildResponse =
+  | { readonly result: unknown }
+  /** The token's own serial number and label, which are the same for every node and selector. */
+  | { readonly loginTo: string }
+  | { readonly reason: Pkcs11Failure; readonly message: string };
 
 /** A later attempt may succeed only after `unavailable`. */
 export type Pkcs11Failure = 'unavailable' | 'misconfigured' | 'wrong-pin';

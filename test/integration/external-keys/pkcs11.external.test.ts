@@ -86,16 +86,16 @@ describe('external keys in a PKCS#11 token', () => {
       await node.until('a signature', () => expectToSign(node, 'pki', 'hsm:root').then(() => true));
   });
 
-  test('after the PIN has changed, each node tries the stored one once', async () => {
+  test('after the PIN has changed, the cluster tries the stored one once', async () => {
     await hsm.runTool('--change-pin', '--new-pin', 'canary-pin-new');
     hsm.setFault('removed');
     for (const node of cluster.nodes) expect(await readSignError(node, 'pki', 'hsm:root')).toMatch(/^503/);
     const before = hsm.listCalls('C_Login').length;
     hsm.setFault(undefined);
-    for (const node of [...cluster.nodes, ...cluster.nodes])
-      expect(await readSignError(node, 'pki', 'hsm:root')).toMatch(/^400 .*rejected the PIN/);
+    const errors = [...cluster.nodes, ...cluster.nodes].map((node) => readSignError(node, 'pki', 'hsm:root'));
+    for (const error of await Promise.all(errors)) expect(error).toMatch(/^400 .*rejected the PIN/);
     expect(JSON.stringify(await readHealth()).match(/rejected the PIN/g)).toHaveLength(3);
-    expect(hsm.listCalls('C_Login')).toHaveLength(before + 3);
+    expect(hsm.listCalls('C_Login')).toHaveLength(before + 1);
     await leader.data('POST', `${configs}/hsm`, { ...hsm.externalKeyConfig, pin: 'canary-pin-new' });
     for (const node of cluster.nodes) await expectToSign(node, 'pki', 'hsm:root');
   });

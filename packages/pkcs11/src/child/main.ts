@@ -2,21 +2,22 @@
 import { type ChildRequest, type ChildResponse, Pkcs11Error } from '../protocol.ts';
 import { type Cryptoki, loadCryptoki } from './cryptoki.ts';
 import { createOperations } from './operations.ts';
-import { TokenSession } from './token-session.ts';
+import { LoginRequiredError, TokenSession } from './token-session.ts';
 
 serve(process.argv[2] ?? '');
 
 function serve(path: string): void {
   // A request after a failed load tries again, because an operator may have installed the library.
   let loaded: { readonly cryptoki: Cryptoki; readonly session: TokenSession } | undefined;
-  const respond = async ({ token, pin, operation, argument }: ChildRequest): Promise<ChildResponse> => {
+  const respond = async ({ token, pin, mayLogIn, operation, argument }: ChildRequest): Promise<ChildResponse> => {
     try {
       const cryptoki = loaded?.cryptoki ?? (await loadCryptoki(path));
       loaded ??= { cryptoki, session: new TokenSession(cryptoki) };
       // The cast is safe because `Pkcs11Libraries.call` relates the argument to the operation.
       const run = (handle: bigint): unknown => createOperations(cryptoki, handle)[operation](argument as never);
-      return { result: loaded.session.run(token, Buffer.from(pin), run) };
+      return { result: loaded.session.run(token, { pin: Buffer.from(pin), mayLogIn }, run) };
     } catch (error) {
+      if (error instanceof LoginRequiredError) return { loginTo: error.tokenId };
       if (error instanceof Pkcs11Error) return { reason: error.reason, message: error.message };
       return { reason: 'unavailable', message: 'the library returned an invalid result' };
     } finally {

@@ -15,6 +15,21 @@ interface Token extends Omit<TokenSelector, 'slot'> {
   readonly flags: number;
 }
 
+interface Login {
+  readonly pin: Buffer;
+  readonly mayLogIn: boolean;
+}
+
+/** Ends a request that needs a login and may not make one. */
+export class LoginRequiredError extends Error {
+  readonly tokenId: string;
+
+  constructor({ serial, label }: Pick<TokenSelector, 'serial' | 'label'>) {
+    super('the token needs a login');
+    this.tokenId = `${serial} ${label}`;
+  }
+}
+
 /** Keeps the process's one session open and logged in. */
 export class TokenSession {
   readonly #cryptoki: Cryptoki;
@@ -25,21 +40,22 @@ export class TokenSession {
     this.#cryptoki = cryptoki;
   }
 
-  /** Runs `work` in a session that has logged in with `pin`. If an existing session fails, logs in once more. */
-  run<T>(selector: TokenSelector, pin: Buffer, work: (session: bigint) => T): T {
-    const canRetry = this.#isInitialized;
+  /** Runs `work` in a session that has logged in with `pin`. If an existing session fails, starts a new one. */
+  run<T>(selector: TokenSelector, login: Login, work: (session: bigint) => T): T {
+    // One request sends its PIN at most once.
+    const canRetry = this.#isInitialized && !login.mayLogIn;
     try {
       if (!this.#isInitialized)
         this.#cryptoki.call('C_Initialize', this.#cryptoki.pack(0, 0, 0, 0, CKF_OS_LOCKING_OK, 0));
       this.#isInitialized = true;
-      return work(this.#getSession(selector, pin));
+      return work(this.#getSession(selector, login));
     } catch (error) {
       const isUnavailable = error instanceof Pkcs11Error && error.reason === 'unavailable';
       if (!isUnavailable && !(error instanceof MissingKeyError)) throw error;
       // Many libraries reconnect, or notice a token that has returned, only when they are initialized again.
       this.#finalize();
       if (!canRetry) throw error;
-      return this.run(selector, pin, work);
+      return this.run(selector, login, work);
     }
   }
 
@@ -53,11 +69,11 @@ export class TokenSession {
     }
   }
 
-  #getSession(selector: TokenSelector, pin: Buffer): bigint {
+  #getSession(selector: TokenSelector, { pin, mayLogIn }: Login): bigint {
     const { call, pack } = this.#cryptoki;
     const open = this.#open;
     if (open?.pin.equals(pin) === true && (this.#isLoggedIn(open.handle) || pin.length === 0)) return open.handle;
-    const { slot, flags } = this.#findToken(selector);
+    const { slot, flags, ...names } = this.#findToken(selector);
     if ((flags & CKF_USER_PIN_LOCKED) !== 0)
       throw new Pkcs11Error('misconfigured', `the PIN of ${describeToken(selector)} is locked`);
     if ((flags & CKF_USER_PIN_FINAL_TRY) !== 0)
@@ -65,6 +81,7 @@ export class TokenSession {
         'misconfigured',
         `one more wrong PIN would lock ${describeToken(selector)}; reset its count by logging in with the vendor's tool`,
       );
+    if (pin.length > 0 && !mayLogIn) throw new LoginRequiredError(names);
     // A login holds for all sessions of the process. End it, or else the token would not check this PIN.
     this.#open = undefined;
     call('C_CloseAllSessions', slot);

@@ -23,6 +23,7 @@ import type { RestoreInstaller } from '../features/snapshots/restore/restore-ins
 import { logConsensusEvent, logPeerEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
 import { QuorumStatusLogger } from '../telemetry/quorum-log.ts';
+import type { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
 
 interface ConsensusDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;
@@ -36,6 +37,7 @@ interface ConsensusDependencies extends PeerRequestHandlers {
   readonly directory: DataDirectory;
   readonly disk: DiskMonitoring;
   readonly autopilot: AutopilotHost;
+  readonly hsmLogins: ClusterLoginGuard;
   readonly opened: OpenedLog;
   /** Resources opened for the Raft driver, which takes ownership of them when it starts. */
   readonly driverResources: AsyncDisposableStack;
@@ -124,10 +126,12 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     autopilot,
     onHostRequest: dependencies.ceremonyHandler.onHostRequest,
     onMemberRequest: dependencies.memberQueries.onMemberRequest,
+    onTlsOnlyRequest: dependencies.hsmLogins.onPeerRequest,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
   isJoining = () => consensus.status().membershipStatus === 'joining';
   driverResources.move();
+  dependencies.hsmLogins.connect(consensus);
   restores.connect(createRestorePeerTransport(consensus, pullSnapshot));
   return { consensus, pull: pullSnapshot };
 }

@@ -65,6 +65,7 @@ import { createReplicatedLog } from '../request/replicated-log.ts';
 import { defineClockSurvey } from '../features/time/survey-clocks.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
+import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -101,6 +102,7 @@ export async function openNode(
   const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
   const { restart = () => log.warn('restart-needed') } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
+  const hsmLogins = opened.use(new ClusterLoginGuard(config.dataDirectory, log.named('seal')));
   try {
     return await openComponents({
       config,
@@ -112,7 +114,8 @@ export async function openNode(
       restart,
       metrics,
       diskBudget,
-      pkcs11: opened.use(new Pkcs11Libraries(config.pkcs11.environment)),
+      hsmLogins,
+      pkcs11: opened.use(new Pkcs11Libraries(config.pkcs11.environment, { guard: hsmLogins })),
       opened,
     });
   } catch (error) {
@@ -137,6 +140,7 @@ interface NodeDependencies extends ClockAndDiskOverrides {
   readonly restart: () => void;
   readonly metrics: Metrics;
   readonly diskBudget: DiskBudget;
+  readonly hsmLogins: ClusterLoginGuard;
   readonly pkcs11: Pkcs11Libraries;
   /** Resources to close, in reverse order, on shutdown or a failed start. */
   readonly opened: AsyncDisposableStack;
