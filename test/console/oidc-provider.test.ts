@@ -205,3 +205,25 @@ test("a tenant's page offers the tenant's namespace for the login", async () => 
   await logInWithPassword(page, 'tess', 'pw');
   expect(await waitForCallback()).toMatchObject({ code: expect.any(String), iss: client.url });
 });
+
+test("a form starts an authorization, and a later enforcement ends the session's use", async () => {
+  const user = await root.hire('eve');
+  const client = await RelyingParty.register(root, 'form', { redirect_uris: callbackUrl });
+  const endpoint = (await client.send('.well-known/openid-configuration')).body['authorization_endpoint'];
+  const request = { client_id: client.id, redirect_uri: callbackUrl, response_type: 'code', scope: 'openid' };
+  const inputs = Object.entries(request).map(([name, value]) => `<input name="${name}" value="${value}">`);
+  await page.goto(dashboardUrl);
+  await page.setContent(`<form method="post" action="${endpoint}">${inputs.join('')}<button>Go</button></form>`);
+  await page.getByRole('button').click();
+  await logInWithPassword(page, 'eve', 'pw');
+  expect(await waitForCallback()).toHaveProperty('code');
+
+  await root.ask('identity/mfa/login-enforcement/eve', {
+    mfa_method_ids: await root.ask('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id'),
+    identity_entity_ids: await user.lookUp('entity_id'),
+  });
+  await openAuthorization(client, { prompt: 'none' });
+  expect(await waitForCallback()).toMatchObject({ error: 'login_required' });
+  await openAuthorization(client);
+  await page.getByText('Log in to continue to form.').waitFor();
+});

@@ -44,6 +44,8 @@ export interface ClusterView {
   readonly getExternalKey: (reference: string) => ExternalKey;
   /** Reports whether a containment refuses one of the links. The server has already checked the caller's and a login's. */
   readonly isContained: (links: readonly Link[]) => boolean;
+  /** Reports whether a login satisfies the current MFA enforcements of the call's namespace and its ancestors. */
+  readonly satisfiesMfa: (login: EarlierLogin) => boolean;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */
@@ -61,4 +63,13 @@ export interface ClusterView {
   readonly findTimerDelay: (key: string) => string | undefined;
   /** Reports whether the call's namespace or an ancestor has the quota `max_requests_per_second`. */
   readonly hasRateQuota: () => boolean;
+}
+
+/** The login from which a token or an OIDC grant derives. */
+export interface EarlierLogin {
+  readonly entityId: string;
+  /** Accessor of the auth mount, or empty if it is unknown. */
+  readonly loginAccessor: string;
+  /** See `Caller.satisfiedMfa`. */
+  readonly satisfiedMfa: readonly string[];
 }

@@ -249,6 +249,8 @@ export interface Caller {
   readonly isFromOtherNamespace?: boolean;
   /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
+  /** The MFA constraints that the entity's login satisfied, for `ClusterView.satisfiesMfa`. */
+  readonly satisfiedMfa: readonly string[];
   /**
    * The caller's identity, for templates in roles. If it changes during the request, the handler runs again. Empty for a
    * caller from another namespace, whose names could equal those of this namespace's entities and groups.

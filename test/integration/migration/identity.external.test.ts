@@ -87,7 +87,11 @@ test.for(['vault', 'bao'])(
     expect(node.audited + node.logged).not.toContain(client['client_secret']);
 
     await source.request('DELETE', 'identity/oidc/client/cli');
-    expect((await runImport('vault')).text).toContain('differs identity/oidc/client/cli: it was deleted in the source');
+    await source.write('identity/oidc/client/plain', { redirect_uris: ['http://127.0.0.2/callback'] });
+    const { text } = await runImport('vault');
+    expect(text).toContain('differs identity/oidc/client/cli: it was deleted in the source');
+    expect(text).toMatch(/identity\/oidc\/client\/plain: .*use https/);
+    expect((await node.call('GET', 'identity/oidc/client/plain')).status).toBe(404);
   },
 );
 

@@ -6,6 +6,7 @@ import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client } from '../containment/fleet.fixture.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { decodeClaims, getOutcome, RelyingParty, setUpProvider, verifier } from './relying-party.fixture.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 
 const observed = observeHost();
 const node = await startTestNode();
@@ -25,6 +26,105 @@ beforeAll(async () => {
   app = await RelyingParty.register(root, 'app');
 });
 afterAll(() => node.close());
+
+describe('OpenID Connect Core 3.1.2.1: a POST to the advertised authorization endpoint', () => {
+  async function post(body: URLSearchParams | string, query = '') {
+    const discovery = await app.send('.well-known/openid-configuration');
+    const { pathname } = new URL(discovery.body['authorization_endpoint'] ?? '');
+    const { status, headers } = await fetch(node.http + pathname + query, { method: 'POST', body, redirect: 'manual' });
+    return [status, headers.get('location')?.replace(pathname, 'PAGE')];
+  }
+
+  test('opens the page with the same parameters, including repeated ones', async () => {
+    const form = new URLSearchParams({ scope: 'openid profile', state: '#\r\né' });
+    expect(await post(form)).toEqual([303, 'PAGE?scope=openid+profile&state=%23%0D%0A%C3%A9']);
+    expect(await post(new URLSearchParams('state=b'), '?state=a')).toEqual([303, 'PAGE?state=a&state=b']);
+  });
+
+  test('refuses a body that is not a form, or too large', async () => {
+    expect(await post('{}')).toEqual([400, undefined]);
+    expect(await post(new URLSearchParams({ state: 'a'.repeat(20_000) }))).toEqual([413, undefined]);
+  });
+});
+
+describe('a login enforcement', () => {
+  const createMethod = (admin: Client) => admin.ask('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id');
+
+  /** Logs a user in to an application in the namespace `NAME/team`, which has no enforcement yet. */
+  async function setUp(name: string) {
+    await root.ask(`sys/namespaces/${name}`, {});
+    const [parent, admin] = [root.with({ namespace: `${name}/` }), root.with({ namespace: `${name}/team/` })];
+    await parent.ask('sys/namespaces/team', {});
+    await parent.ask('sys/auth/userpass', { type: 'userpass' });
+    await setUpProvider(admin);
+    await admin.ask('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
+    const [client, user] = [await RelyingParty.register(admin, 'app'), await admin.hire('mia')];
+    const authorize = (...users: readonly Client[]) =>
+      Promise.all(users.map(async (one) => getOutcome(await client.authorize(one))));
+    return { parent, admin, client, user, authorize, entityId: await user.lookUp('entity_id') };
+  }
+
+  const createChildren = (user: Client) =>
+    Promise.all(['service', 'batch'].map((type) => user.obtain('auth/token/create', { type })));
+
+  test.each(['entity', 'group', 'mount', 'ancestor'] as const)(
+    'by %s refuses earlier tokens and grants',
+    async (kind) => {
+      const { parent, admin, client, user, authorize, entityId } = await setUp(`mfa-${kind}`);
+      const [tokens, code] = [await client.logIn(user), await client.requestCode(user)];
+      const selectors = {
+        entity: { identity_entity_ids: entityId },
+        group: { identity_group_ids: await admin.ask('identity/group', { member_entity_ids: entityId }, 'data.id') },
+        mount: { auth_method_accessors: await admin.ask('sys/auth', undefined, 'data.userpass/.accessor') },
+        ancestor: { auth_method_types: 'userpass' },
+      };
+      const owner = kind === 'ancestor' ? parent : admin;
+      await owner.ask('identity/mfa/login-enforcement/a', {
+        mfa_method_ids: await createMethod(owner),
+        ...selectors[kind],
+      });
+      await user.ask('auth/token/renew-self', {});
+      const children = await createChildren(user);
+      expect.soft(await authorize(user, ...children)).toEqual(Array(3).fill('mfa_required'));
+      const responses = [await client.readUserinfo(tokens), await client.refresh(tokens), await client.redeem(code)];
+      expect(responses.map(getOutcome)).toEqual(['access_denied', 'invalid_grant', 'invalid_grant']);
+      // Without the alias, the auth method of a child token is unknown.
+      const aliasId = await admin.ask(`identity/entity/id/${entityId}`, undefined, 'data.aliases.0.id');
+      await admin.ask(`identity/entity-alias/id/${aliasId}`, 'DELETE');
+      expect(await authorize(...children)).toEqual(Array(2).fill('mfa_required'));
+    },
+  );
+
+  test.each(['service', 'batch'])('admits the %s token of a login with its method', async (type) => {
+    const { admin, client, user: earlier, authorize, entityId } = await setUp(`mfa-${type}`);
+    const [method, other] = [await createMethod(admin), await createMethod(admin)];
+    const enforce = (body: JsonFields) => admin.ask('identity/mfa/login-enforcement/a', body);
+    await enforce({ mfa_method_ids: method, auth_method_types: 'token' });
+    expect(await authorize(earlier, ...(await createChildren(earlier)))).toEqual([200, 200, 200]);
+    const selector = { auth_method_types: 'userpass,token' };
+    await enforce({ mfa_method_ids: method, ...selector });
+    const enrollment = { method_id: method, entity_id: entityId };
+    const url = await admin.ask('identity/mfa/method/totp/admin-generate', enrollment, 'data.url');
+    await admin.ask('auth/userpass/users/mia', { token_type: type });
+    const anonymous = admin.with({ token: '' });
+    const id = await anonymous.ask(
+      'auth/userpass/login/mia',
+      { password: 'pw' },
+      'auth.mfa_requirement.mfa_request_id',
+    );
+    const payload = { [method]: [computePasscode(url)] };
+    const user = await anonymous.obtain('sys/mfa/validate', { mfa_request_id: id, mfa_payload: payload });
+    if (type === 'service') {
+      await admin.ask('auth/token/roles/other', { allowed_entity_aliases: 'other' });
+      const impersonated = await user.obtain('auth/token/create/other', { entity_alias: 'other' });
+      expect(await authorize(...(await createChildren(user)), impersonated)).toEqual([200, 200, 'mfa_required']);
+    }
+    await enforce({ mfa_method_ids: [method, other], ...selector });
+    expect(getOutcome(await client.refresh(await client.logIn(user)))).toBe(200);
+    await enforce({ mfa_method_ids: other, ...selector });
+    expect(await authorize(user)).toEqual(['mfa_required']);
+  });
+});
 
 describe('configuration', () => {
   test.each<readonly [string, JsonFields | 'DELETE', string]>([
@@ -67,11 +167,11 @@ describe('configuration', () => {
     expect((await root.send('identity/oidc/client/chosen', { client_id: app.id })).text).toContain('another client');
   });
 
-  test('RFC 9700 2.6: warns about a redirect URI that sends codes over a network without TLS', async () => {
+  test('RFC 9700 2.6: refuses a redirect URI that sends codes over a network without TLS', async () => {
     const write = async (redirect_uris: string) =>
       (await root.send('identity/oidc/client/plain', { redirect_uris, assignments: 'allow_all' })).text;
     for (const uri of ['http://app.example/cb', 'HTTP://app.example', 'http://localhost.example'])
-      expect(await write(uri)).toContain('without TLS');
+      expect(await write(uri)).toMatch(/"errors".*redirect_uris contains.*use https/);
     expect(await write('https://app.example,http://localhost:1/cb,http://[::1]/cb,com.example.app:/cb')).toBe('');
   });
 

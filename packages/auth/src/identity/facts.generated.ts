@@ -582,6 +582,8 @@ export interface OidcGrant {
   readonly refreshExpiresMs: number;
   /** The `exp` of the last ID token, in milliseconds. */
   readonly idTokenExpiresMs: number;
+  /** The `satisfied_mfa` of the token that authorized the client. */
+  readonly satisfiedMfa: readonly string[];
 }
 export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = wire.message({
   id: wire.text(1),
@@ -605,6 +607,7 @@ export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = wire.message({
   familyHash: wire.text(19),
   refreshExpiresMs: wire.uint(20),
   idTokenExpiresMs: wire.uint(21),
+  satisfiedMfa: wire.repeatedText(22),
 });
 
 /** Sets the `sub` claim of an entity to its ID in a source Vault. */

@@ -147,7 +147,7 @@ function createService(
     role: mode.role?.name ?? '',
     namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
-    ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
+    ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId, satisfiedMfa: [] }),
   });
   const superseded = listSupersededIds(call);
   requireUnusedId(call, { id, superseded });
@@ -263,7 +263,7 @@ function createBatch(
     role: mode.role?.name ?? '',
     namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
-    ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
+    ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId, satisfiedMfa: [] }),
   });
   const given = {
     token: sealBatchToken(host, issued).revealText(),
@@ -331,14 +331,15 @@ function resolveTtl(call: Call, request: CreateRequest): EffectiveTtl {
 function buildAncestry(
   parent: Token,
   isOrphan: boolean,
-): Pick<IssuedToken, 'parentId' | 'parentAccessor' | 'depth' | 'entityId'> {
-  if (isOrphan) return { parentId: '', parentAccessor: '', depth: 0, entityId: '' };
+): Pick<IssuedToken, 'parentId' | 'parentAccessor' | 'depth' | 'entityId' | 'satisfiedMfa'> {
+  if (isOrphan) return { parentId: '', parentAccessor: '', depth: 0, entityId: '', satisfiedMfa: [] };
   if (parent.depth >= tokenAncestorsMax)
     throw new LockstepError(
       'failed-precondition',
       `this token has ${tokenAncestorsMax} ancestors, which is the maximum; create an orphan instead`,
     );
-  return { parentId: parent.id, parentAccessor: parent.accessor, depth: parent.depth + 1, entityId: parent.entityId };
+  const { entityId, satisfiedMfa } = parent;
+  return { parentId: parent.id, parentAccessor: parent.accessor, depth: parent.depth + 1, entityId, satisfiedMfa };
 }
 
 function formatDisplayName(given: string): string {

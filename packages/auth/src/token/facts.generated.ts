@@ -70,6 +70,11 @@ export interface IssuedToken {
   readonly links: readonly Link[];
   /** The login's role, or its user if the auth method has no roles. Requires fact version 7. */
   readonly loginRole: string;
+  /**
+   * One element for each MFA constraint that the entity's login satisfied: the IDs of its methods, separated by spaces.
+   * Requires fact version 9.
+   */
+  readonly satisfiedMfa: readonly string[];
 }
 export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
   id: wire.text(1),
@@ -98,6 +103,7 @@ export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
   namespace: wire.text(24),
   links: wire.repeatedEmbed(25, linkCodec),
   loginRole: wire.text(26),
+  satisfiedMfa: wire.repeatedText(30),
 });
 
 export interface TokenRenewed {

@@ -13,6 +13,7 @@ export const tokenDefaults: Pick<
   | 'namespace'
   | 'links'
   | 'loginRole'
+  | 'satisfiedMfa'
 > = {
   isIndexed: true,
   loginMount: '',
@@ -24,4 +25,5 @@ export const tokenDefaults: Pick<
   namespace: '',
   links: [],
   loginRole: '',
+  satisfiedMfa: [],
 };

@@ -38,6 +38,8 @@ interface LoginTokenOptions {
   /** Client IP address. */
   readonly address: string;
   readonly entityId: string;
+  /** See `IssuedToken.satisfiedMfa`. */
+  readonly satisfiedMfa?: readonly string[];
   readonly now: number;
   readonly random: Call['random'];
 }
@@ -86,6 +88,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
     boundCidrs: tokenSettings.bindsToAddress ? [toHostCidr(options.address)] : tokenSettings.boundCidrs,
     entityId: options.entityId,
     loginRole: login.role ?? '',
+    satisfiedMfa: options.satisfiedMfa ?? [],
   });
   const clientToken = makesBatch ? sealBatchToken(options.host, issued) : token;
   return {

@@ -110,7 +110,7 @@ function Authorization({ request, client, isSilent, login, logIn }: Authorizatio
   const [failure, setFailure] = useState<ApiError>();
   const handleFailure = (error: ApiError): void => {
     const code = asString(error.body['error']);
-    if (code === 'max_age_violation') return logIn();
+    if (code === 'max_age_violation' || code === 'mfa_required') return logIn();
     const isDenied = code === 'access_denied' || code === 'login_required' || error.status === 403;
     // The server adds `iss` only after it has verified the redirect URI.
     if (isDenied ? !isSilent : error.body['iss'] === undefined) return setFailure(error);

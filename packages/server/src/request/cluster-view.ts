@@ -16,6 +16,7 @@ import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { EngineRunner, StateReader } from './host-interfaces.ts';
+import { satisfiesMfa } from './login/mfa-constraints.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
@@ -50,15 +51,8 @@ export function createClusterView(
     listStandbyWarnings: () => [findTimerDelay(getStandbyCheckKey('ca-not-replicated')) ?? []].flat(),
     findTimerDelay,
     hasRateQuota: () => listRateQuotas(host, scope).length > 0,
-    loginMount: (accessor) => {
-      const { mounts } = readMountTable(host.state(scope.mounts.system));
-      const found = [tokenMountRecord, ...mounts].find(
-        (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
-      );
-      return found === undefined
-        ? undefined
-        : { path: found.path, kind: getMountType(found), isClosing: found.isClosing };
-    },
+    loginMount: (accessor) => findLoginMount(host, scope, accessor),
+    satisfiesMfa: (login) => satisfiesMfa(host, scope, login, findLoginMount(host, scope, login.loginAccessor)?.kind),
     findTrustBundle: async (mountPath, trustDomain) => {
       const path = mountPath.replace(/\/$/, '');
       const mount = findMountByPath(host.state(scope.mounts.system), path);
@@ -97,4 +91,16 @@ function getExternalKey(
       return Buffer.from(await host.features.signWithExternalKey(request, signal));
     },
   };
+}
+
+function findLoginMount(
+  host: Pick<StateReader, 'state'>,
+  scope: Scope,
+  accessor: string,
+): ReturnType<ClusterView['loginMount']> {
+  const { mounts } = readMountTable(host.state(scope.mounts.system));
+  const found = [tokenMountRecord, ...mounts].find(
+    (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
+  );
+  return found === undefined ? undefined : { path: found.path, kind: getMountType(found), isClosing: found.isClosing };
 }

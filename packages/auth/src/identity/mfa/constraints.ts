@@ -1,5 +1,6 @@
 import type { MfaEnforcement } from '../facts.generated.ts';
 import { effectiveGroupsPerEntityMax } from '../limits.ts';
+import { oidcProviderFactVersion } from '../provider/limits.ts';
 import type { Identity } from '../read-identity.ts';
 import { findMfaMethod, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
 
@@ -12,6 +13,7 @@ export interface MfaConstraint {
 
 /** The properties of a login that enforcements select by. */
 export interface MfaSubject {
+  /** Empty if the auth mount is unknown. Every enforcement that selects auth mounts then applies. */
   readonly mountAccessor: string;
   readonly mountType: string;
   /** The identity with the group memberships that this login reported. Undefined if the login has no entity. */
@@ -31,8 +33,21 @@ export function listMfaConstraints(configs: MfaConfigChain, subject: MfaSubject)
   return constraints;
 }
 
+/** Returns the `satisfiedMfa` of a token whose login passes the constraints. It does not depend on the passcodes. */
+export function encodeSatisfiedMfa(constraints: readonly MfaConstraint[], factVersion: number): readonly string[] {
+  if (factVersion < oidcProviderFactVersion) return [];
+  return [...new Set(constraints.map(({ methods }) => methods.map(({ id }) => id).join(' ')))];
+}
+
+/** Reports whether an earlier login has used one of a constraint's methods, whichever of its alternatives it chose. */
+export function isMfaSatisfied({ methods }: MfaConstraint, satisfiedMfa: readonly string[]): boolean {
+  const accepted = new Set(methods.map(({ id }) => id));
+  return satisfiedMfa.some((alternatives) => alternatives.split(' ').every((id) => accepted.has(id)));
+}
+
 function appliesTo(enforcement: MfaEnforcement, { mountAccessor, mountType, identity }: MfaSubject): boolean {
   if (enforcement.mountAccessors.includes(mountAccessor) || enforcement.mountTypes.includes(mountType)) return true;
+  if (mountAccessor === '' && enforcement.mountAccessors.length + enforcement.mountTypes.length > 0) return true;
   if (identity === undefined) return false;
   const { entity, groups } = identity;
   // Merging an entity into another must not remove its enforcements.

@@ -1,4 +1,5 @@
 // The authorization endpoint (OpenID Connect Core, section 3.1.2). It returns JSON, and the console's page redirects.
+import type { EarlierLogin } from '@lockstep/contract/cluster-view';
 import { type Call, type Caller, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { type FieldValues, integerField, ignoreEmpty, textField } from '@lockstep/contract/fields';
 import { derivePrincipal } from '@lockstep/contract/provenance';
@@ -15,7 +16,7 @@ import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError } from
 import { allowsClient, findClientById, findProvider } from './records.ts';
 import { isLocalRedirectUri, matchesRedirectUri } from './redirect-uri.ts';
 import { createNameField } from './resource-routes.ts';
-import { isAssigned, unassignedMessage } from './subject.ts';
+import { isAssigned, mfaRequiredMessage, unassignedMessage } from './subject.ts';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -102,6 +103,8 @@ function findCallerError(call: Call, input: AuthorizationRequest, client: OidcCl
   if (caller.isFromOtherNamespace === true)
     return createOAuthError('access_denied', "identity entity does not belong to the provider's namespace");
   if (!isAssigned(call, client, caller.identity)) return createOAuthError('access_denied', unassignedMessage);
+  if (!call.cluster.satisfiesMfa(describeLogin(call, caller)))
+    return createOAuthError('mfa_required', mfaRequiredMessage);
   const needsNewLogin = input.max_age === 0 || input.prompt.split(' ').includes('login');
   const maxAgeSeconds = Math.min(input.max_age || Infinity, needsNewLogin ? recentLoginSeconds : Infinity);
   const authTimeSeconds = findAuthTimeSeconds(call, caller);
@@ -124,6 +127,11 @@ function findHintError(call: Call, hint: string, issuer: string): OAuthError | u
     if (error instanceof errors.JWTInvalid) return invalid;
     throw error;
   }
+}
+
+function describeLogin(call: Call, caller: Caller): EarlierLogin {
+  const { entityId, satisfiedMfa } = caller;
+  return { entityId, satisfiedMfa, loginAccessor: findLoginAccessor(call, caller) };
 }
 
 /** Returns the accessor of the auth mount that issued the caller's token or its ancestor, or '' if there is none. */
@@ -173,11 +181,10 @@ function authorize(call: Call, input: AuthorizationRequest): Decision<IdentityFa
     provider: provider.name,
     clientName: client.name,
     clientUid: client.uid,
-    entityId: caller.entityId,
+    ...describeLogin(call, caller),
     scopes: provider.scopes.filter((scope) => requested.includes(scope)),
     // The links are not handed over: the client acts for the user, so no containment of the user may spare the grant.
     links: caller.provenance,
-    loginAccessor: findLoginAccessor(call, caller),
     authTimeSeconds: findAuthTimeSeconds(call, caller),
     expiresMs: call.now + codeTtlSeconds * 1000,
     codeHash: hashCredential(code),

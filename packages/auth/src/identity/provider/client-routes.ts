@@ -25,7 +25,7 @@ import {
   resourceNameLengthMax,
 } from './limits.ts';
 import { findAssignment, findClient, findClientById, listClients } from './records.ts';
-import { isUnencryptedRedirectUri, isValidRedirectUri } from './redirect-uri.ts';
+import { isValidRedirectUri } from './redirect-uri.ts';
 import { createNameField, createReadAndDeleteRoutes, normalizeList, requireStorable } from './resource-routes.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -129,14 +129,10 @@ async function writeClient(call: Call, input: ClientInput): Promise<Decision<Ide
   return { facts, reply: warnings.length === 0 ? {} : { warnings } };
 }
 
-/** Vault accepts these settings, so a refusal would stop an import. */
-function listWarnings({ redirectUris, assignments }: OidcClient): readonly string[] {
-  const warnings: string[] = [];
-  const uri = redirectUris.find(isUnencryptedRedirectUri);
-  if (uri !== undefined) warnings.push(`The redirect URI "${uri}" sends authorization codes without TLS; use https.`);
-  if (assignments.length === 0)
-    warnings.push('The client has no assignments, so nobody can log in; name one, or allow_all for every entity.');
-  return warnings;
+/** Vault accepts a client without assignments, so a refusal would stop an import. */
+function listWarnings({ assignments }: OidcClient): readonly string[] {
+  if (assignments.length > 0) return [];
+  return ['The client has no assignments, so nobody can log in; name one, or allow_all for every entity.'];
 }
 
 async function createClient(call: Call, input: ClientInput): Promise<OidcClient> {
@@ -196,7 +192,7 @@ function validateClient(call: Call, client: OidcClient): void {
   if (uri !== undefined)
     throw fieldError(
       'redirect_uris',
-      `contains "${uri}"; use an absolute URI of a web or native application, without a fragment`,
+      `contains "${uri}"; use https, a native application's own scheme, or http with 127.0.0.1, [::1] or localhost, and no fragment`,
     );
   const missing = client.assignments.find((name) => findAssignment(call.state, name) === undefined);
   if (missing !== undefined)

@@ -9,7 +9,7 @@ export interface OAuthError {
     | ('invalid_request' | 'invalid_client' | 'invalid_grant' | 'invalid_scope' | 'invalid_token')
     | ('access_denied' | 'unauthorized_client' | 'unsupported_grant_type' | 'unsupported_response_type')
     | ('request_not_supported' | 'request_uri_not_supported' | 'login_required')
-    | ('invalid_client_id' | 'invalid_redirect_uri' | 'max_age_violation');
+    | ('invalid_client_id' | 'invalid_redirect_uri' | 'max_age_violation' | 'mfa_required');
   /** Must not contain the request's values, because the audit log does not hash it. */
   readonly error_description: string;
 }

@@ -13,8 +13,12 @@ const forbiddenSchemes = [
 /** Matches the start of a loopback URI up to its path or query, and captures it without the port. */
 const loopbackPattern = /^(https?:\/\/(?:127\.0\.0\.1|\[::1\]|localhost))(?::\d{1,5})?(?=[/?]|$)/;
 
-/** Reports whether a client may register `uri`: an absolute URI without a fragment (RFC 6749, section 3.1.2). */
+/**
+ * Reports whether a client may register and use `uri`: an absolute URI without a fragment (RFC 6749, section 3.1.2), which does
+ * not cross a network without TLS (RFC 9700, section 2.6).
+ */
 export function isValidRedirectUri(uri: string): boolean {
+  if (/^(?:http|ftp|ws):/i.test(uri) && !loopbackPattern.test(uri)) return false;
   const url = URL.parse(uri);
   // A browser would resolve `https:path` against the authorization page.
   const lacksHost = /^https?:(?!\/\/)/i.test(uri);
@@ -24,11 +28,6 @@ export function isValidRedirectUri(uri: string): boolean {
 /** Reports whether a program on the user's device receives the redirect, through a loopback port or its own scheme. */
 export function isLocalRedirectUri(uri: string): boolean {
   return loopbackPattern.test(uri) || !/^https?:/i.test(uri);
-}
-
-/** Reports whether a redirect to `uri` crosses a network without TLS, which RFC 9700, section 2.6, forbids. */
-export function isUnencryptedRedirectUri(uri: string): boolean {
-  return /^http:/i.test(uri) && !isLocalRedirectUri(uri);
 }
 
 /**

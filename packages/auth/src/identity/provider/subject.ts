@@ -13,6 +13,7 @@ import { createOAuthError, type OAuthError } from './oauth-reply.ts';
 import { allowAllAssignment, findAssignment, findScope } from './records.ts';
 
 export const unassignedMessage = 'identity entity not authorized by client assignment';
+export const mfaRequiredMessage = 'a login enforcement requires a second factor; log in again';
 
 /** Reports whether one of the client's assignments lists the entity, or one of its direct or inherited groups. */
 export function isAssigned(call: Pick<Call, 'state'>, client: OidcClient, identity: TemplateIdentity): boolean {
@@ -52,6 +53,7 @@ export function resolveSubject(
     return { refusal: `identity entity is in more than ${effectiveGroupsPerEntityMax} groups` };
   if (grant.loginAccessor !== '' && !isMountEnabled(grant.loginAccessor))
     return { refusal: 'the auth method of the login is disabled' };
+  if (!call.cluster.satisfiesMfa(grant)) return { refusal: mfaRequiredMessage };
   const identity = buildTemplateIdentity(found);
   return isAssigned(call, client, identity)
     ? { sub: readSubjectClaim(call.state, found.entity.id), identity }

@@ -47,7 +47,7 @@ const openerPolicyHeader: readonly [string, string] = ['Cross-Origin-Opener-Poli
  * The authorization endpoint that an OIDC provider advertises, with the provider's namespace. The pattern must equal that in
  * the console's `api/authorization.ts`. Any other path would show the whole console without the opener policy.
  */
-const authorizationPath = /^\/ui\/vault\/(?:[^/]+\/)*identity\/oidc\/provider\/\w[\w.-]*\/authorize$/;
+export const authorizationPath: RegExp = /^\/ui\/vault\/(?:[^/]+\/)*identity\/oidc\/provider\/\w[\w.-]*\/authorize$/;
 
 /**
  * Loads the console's files into memory and returns their handler. If the console is not built, the 404 page explains

@@ -53,6 +53,7 @@ import {
 } from '@lockstep/net/list-verb';
 import { rejectConnection } from './refused-connection.ts';
 import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';
+import { isAuthorizationForm, redirectAuthorizationForm } from './authorization-form.ts';
 
 export interface HttpLimits {
   readonly bodyBytesMax: number;
@@ -204,6 +205,8 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
   try {
     // Charge a fixed cost per request, because a pipelining client can have many in flight.
     reservation.grow(requestOverheadBytes);
+    if (listener.pages !== undefined && isAuthorizationForm(request))
+      return await redirectAuthorizationForm(request, response, reservation);
     const head = parseRequestHead(request, origin);
     ({ known } = head);
     if (isStreamedUploadRequest(request, listener.streamedUploadPaths)) {

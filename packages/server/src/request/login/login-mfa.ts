@@ -1,23 +1,20 @@
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { checkMfaPasscodes } from '@lockstep/auth/identity/mfa/check-passcodes';
-import { listMfaConstraints, type MfaConstraint } from '@lockstep/auth/identity/mfa/constraints';
+import type { MfaConstraint } from '@lockstep/auth/identity/mfa/constraints';
 import type { MfaEngineHost } from '@lockstep/auth/identity/mfa/mfa-host';
-import type { MfaConfigChain, NamespaceMfaConfig } from '@lockstep/auth/identity/mfa/namespaces';
 import { mfaHeader, parseMfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
 import type { ResolvedLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { derivePlaceholderEntityId, mfaRequiredWarning, suspendLogin } from '@lockstep/auth/identity/mfa/pending-login';
-import { readMfaConfig, readMfaSecrets, readPendingLogin } from '@lockstep/auth/identity/mfa/records';
+import { readMfaSecrets, readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import type { Identity } from '@lockstep/auth/identity/read-identity';
 import type { LoginToken } from '@lockstep/auth/token/issue-login';
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { MfaPasscodes, MfaValidation } from '@lockstep/contract/login-mfa';
 import { getMountType } from '@lockstep/engine-system/mount-plugin';
 import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
-import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { appendIdentityLinks } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -25,6 +22,7 @@ import type { ApiRequest } from '../api-request.ts';
 import { deferLoginChanges, type MethodCompletion, removeOutdatedPendingLogins } from './deferred-login.ts';
 import type { StateReader } from '../host-interfaces.ts';
 import { getCallScope } from '../scope.ts';
+import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
 /** The auth mount, path and client address of a login. For `sys/mfa/validate`, these are of the first phase. */
 export interface LoginOrigin {
@@ -64,15 +62,14 @@ export type MfaOutcome = {
  * Call it after all other checks. An error that is thrown only for a correct passcode would reveal that the passcode is
  * correct, without the commit that limits concurrent guesses.
  */
-export function checkLoginMfa(host: StateReader, login: AcceptedLogin): MfaOutcome {
+export function checkLoginMfa(
+  host: StateReader,
+  login: AcceptedLogin,
+  constraints: readonly MfaConstraint[],
+): MfaOutcome {
   const { call, origin, identity, validation } = login;
   const passcodes = validation?.passcodes ?? parseMfaHeader(login.request.headerValues?.(mfaHeader) ?? []);
   const { mounts } = getCallScope(call);
-  const configs = readMfaConfigs(host, call);
-  const mountAccessor = origin.mount.accessor;
-  const entry = findMountById(host.state(mounts.system), origin.mount.id);
-  const mountType = entry === undefined ? '' : getMountType(entry);
-  const constraints = listMfaConstraints(configs, { mountAccessor, mountType, identity });
   if (constraints.length === 0) {
     if (validation !== undefined)
       throw new LockstepError('failed-precondition', 'the login enforcements have changed; log in again');
@@ -89,6 +86,18 @@ export function checkLoginMfa(host: StateReader, login: AcceptedLogin): MfaOutco
   if (validation !== undefined) return outcome;
   const removals = removeOutdatedPendingLogins(host.state(mounts.identity), origin.mount, login);
   return { ...outcome, facts: [...toIdentityRecords(call, removals), ...outcome.facts] };
+}
+
+/** Returns the constraints for {@link checkLoginMfa}. */
+export function listLoginConstraints(
+  host: StateReader,
+  call: Call,
+  { origin: { mount }, identity }: Pick<AcceptedLogin, 'origin' | 'identity'>,
+): readonly MfaConstraint[] {
+  const scope = getCallScope(call);
+  const entry = findMountById(host.state(scope.mounts.system), mount.id);
+  const mountType = entry === undefined ? '' : getMountType(entry);
+  return readMfaConstraints(host, scope, { mountAccessor: mount.accessor, mountType, identity });
 }
 
 function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
@@ -160,24 +169,13 @@ export function replacePendingLogin(
 /** Creates the node services that the routes of `identity/mfa/` depend on. */
 export function createMfaEngineHost(host: StateReader): MfaEngineHost {
   return {
-    readConfigs: (call) => readMfaConfigs(host, call),
+    readConfigs: (call) => readMfaConfigs(host, getCallScope(call)),
     hasAuthType: (call, type) =>
       type === 'token' ||
       readMountTable(host.state(getCallScope(call).mounts.system)).mounts.some(
         (mount) => getMountClass(mount) === 'auth' && getMountType(mount) === type,
       ),
   };
-}
-
-function readMfaConfigs(host: StateReader, { namespace }: Call): MfaConfigChain {
-  const read = (namespaceId: NamespaceId, namespacePath: string): NamespaceMfaConfig => ({
-    ...readMfaConfig(host.state(getNamespaceMounts(namespaceId).identity)),
-    namespaceId,
-    namespacePath,
-  });
-  const segments = namespace.path.split(/(?<=\/)/);
-  const ancestors = namespace.ancestors.map((id, depth) => read(id, segments.slice(0, depth).join('')));
-  return [read(namespace.id, namespace.path), ...ancestors.reverse()];
 }
 
 /** Returns the records of facts for the identity mount of the call's namespace. */

@@ -1,4 +1,5 @@
 import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import { encodeSatisfiedMfa } from '@lockstep/auth/identity/mfa/constraints';
 import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import { type ResolvedLoginEntity, resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
@@ -21,7 +22,13 @@ import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
 import type { StateReader, TokenVerifier } from '../host-interfaces.ts';
-import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
+import {
+  type AcceptedLogin,
+  checkLoginMfa,
+  listLoginConstraints,
+  type LoginOrigin,
+  toIdentityRecords,
+} from './login-mfa.ts';
 import { chargeLoginQuota } from './login-quota.ts';
 import { getCallScope, type Scope } from '../scope.ts';
 import { hasRevokedSvid } from '../service-tokens.ts';
@@ -80,11 +87,13 @@ function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
     throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
   if (hasRevokedSvid(host, origin.mount, grant))
     throw new LoginFailedError('denied', 'permission denied', 'the service has moved since the SVID was minted');
+  const constraints = listLoginConstraints(host, call, changes);
+  const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints, factVersion) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
-  const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
+  const token = issueLoginToken({ tokens, host: host.tokens, ...origin, ...subject, login: grant, now, random });
   rejectIdempotentBatchLogin(request, token);
   const quota = token.record && token.issued && chargeLoginQuota(host, call, origin.mount, token.issued);
-  const mfa = checkLoginMfa(host, { ...accepted, ...changes, grant });
+  const mfa = checkLoginMfa(host, { ...accepted, ...changes, grant }, constraints);
   const { facts } = mfa;
   if (mfa.kind === 'denied')
     return {

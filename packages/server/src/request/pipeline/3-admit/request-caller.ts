@@ -59,6 +59,10 @@ export class RequestCaller implements Caller {
     return this.hasUsedSudo;
   }
 
+  get satisfiedMfa(): readonly string[] {
+    return this.#principal.token.satisfiedMfa;
+  }
+
   get provenance(): readonly Link[] {
     if (this.#host.factVersion < provenanceFactVersion) return [];
     const tokens = ignoreConflicts(this.#host.state(clusterMounts.token), "a token's links never change");

@@ -1,0 +1,47 @@
+import {
+  isMfaSatisfied,
+  listMfaConstraints,
+  type MfaConstraint,
+  type MfaSubject,
+} from '@lockstep/auth/identity/mfa/constraints';
+import type { MfaConfigChain, NamespaceMfaConfig } from '@lockstep/auth/identity/mfa/namespaces';
+import { readMfaConfig } from '@lockstep/auth/identity/mfa/records';
+import type { EarlierLogin } from '@lockstep/contract/cluster-view';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { readIdentity } from '../authenticate.ts';
+import type { StateReader } from '../host-interfaces.ts';
+import type { Scope } from '../scope.ts';
+
+type StateSource = Pick<StateReader, 'state'>;
+
+/** Returns the MFA constraints that apply to a login in `scope` now. */
+export function readMfaConstraints(host: StateSource, scope: Scope, subject: MfaSubject): readonly MfaConstraint[] {
+  return listMfaConstraints(readMfaConfigs(host, scope), subject);
+}
+
+/** Implements `ClusterView.satisfiesMfa`. `mountType` is undefined if the login's auth mount is unknown or disabled. */
+export function satisfiesMfa(
+  host: StateSource,
+  scope: Scope,
+  login: EarlierLogin,
+  mountType: string | undefined,
+): boolean {
+  const constraints = readMfaConstraints(host, scope, {
+    mountAccessor: mountType === undefined ? '' : login.loginAccessor,
+    mountType: mountType ?? '',
+    identity: readIdentity(host, scope, login.entityId),
+  });
+  return constraints.every((constraint) => isMfaSatisfied(constraint, login.satisfiedMfa));
+}
+
+export function readMfaConfigs(host: StateSource, scope: Scope): MfaConfigChain {
+  const read = (namespaceId: NamespaceId, namespacePath: string): NamespaceMfaConfig => ({
+    ...readMfaConfig(host.state(getNamespaceMounts(namespaceId).identity)),
+    namespaceId,
+    namespacePath,
+  });
+  const segments = scope.path.split(/(?<=\/)/);
+  const ancestors = scope.ancestors.map((id, depth) => read(id, segments.slice(0, depth).join('')));
+  return [read(scope.id, scope.path), ...ancestors.reverse()];
+}
