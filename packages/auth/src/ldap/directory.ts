@@ -9,6 +9,7 @@ import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
 import { normalizeTlsOptions, SecureContextCache } from '@lockstep/net/tls-options';
 import type { LdapConfig } from './facts.generated.ts';
+import { limitResponses } from './limit-responses.ts';
 import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
 
 export type LdapConnection = Pick<Client, 'bind' | 'search' | 'searchPaginated'>;
@@ -80,12 +81,14 @@ function createClient(config: LdapConfig, url: string, socket: Socket): Client {
     isUsed = true;
     return socket;
   };
-  return new Client({
+  const client = new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
     createConnection: takeSocket,
     ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
   });
+  limitResponses(client, socket);
+  return client;
 }
 
 function toTimeoutMs(seconds: number, defaultSeconds: number): number {

@@ -18,3 +18,9 @@ export const defaultRequestTimeoutSeconds = 90;
 export const timeoutSecondsMax = 3_600;
 /** Maximum search page size (`maxInt` of RFC 4511). A server reduces it to its own limit. */
 export const pageSizeMax: number = 2 ** 31 - 1;
+/** Maximum size of one message from a server, and BER tags read in it. An entry can list `groupsPerUserMax` groups. */
+export const messageLimits = { bytes: 4_194_304, tags: 25_000 } as const;
+/** The same limits for all messages of one connection. Each group takes up to 20 reads of a tag. */
+export const connectionLimits = { bytes: 16_777_216, tags: 400_000 } as const;
+/** Bytes from a server after which its connection yields to the event loop. */
+export const bytesBetweenYieldsMax = 16_384;
