@@ -1,3 +1,8 @@
+import { truncateText } from './truncate-text.ts';
+
+/** A message can quote another system's response, and is then searched, logged and stored. */
+const messageLengthMax = 16_384;
+
 /** All error codes. `errorTable` maps each to a gRPC status, an HTTP status and an exit code. */
 export type ErrorCode = keyof typeof errorTable;
 
@@ -81,7 +86,7 @@ export class LockstepError extends Error {
       hint?: string | undefined;
     },
   ) {
-    super(message, options?.cause === undefined ? undefined : { cause: options.cause });
+    super(truncateText(message, messageLengthMax), options?.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'LockstepError';
     this.code = code;
     this.replyBody = options?.replyBody;

@@ -1,4 +1,5 @@
 import { fieldError } from './errors.ts';
+import { findMatchEnd } from './search-text.ts';
 import { chargeWorkBudget } from './work-budget.ts';
 
 /**
@@ -30,36 +31,6 @@ export function matchesGlob(pattern: string, text: string): boolean {
     if (at > end) return false;
   }
   return true;
-}
-
-/**
- * Returns the end offset of the first `piece` at or after `from`, or Infinity if there is none. Uses Knuth-Morris-Pratt
- * because `indexOf` is quadratic in the worst case.
- */
-function findMatchEnd(piece: string, text: string, from: number): number {
-  if (piece === '') return from;
-  const borders = buildPrefixTable(piece);
-  let matched = 0;
-  for (let at = from; at < text.length; at++) {
-    while (matched > 0 && piece.charCodeAt(matched) !== text.charCodeAt(at)) matched = borders[matched - 1] ?? 0;
-    if (piece.charCodeAt(matched) === text.charCodeAt(at)) matched++;
-    if (matched === piece.length) return at + 1;
-  }
-  return Number.POSITIVE_INFINITY;
-}
-
-/**
- * Builds the Knuth-Morris-Pratt table: for each prefix, the length of its longest proper prefix that is also a suffix.
- */
-function buildPrefixTable(text: string): Uint32Array {
-  const borders = new Uint32Array(text.length);
-  let length = 0;
-  for (let at = 1; at < text.length; at++) {
-    while (length > 0 && text.charCodeAt(length) !== text.charCodeAt(at)) length = borders[length - 1] ?? 0;
-    if (text.charCodeAt(length) === text.charCodeAt(at)) length++;
-    borders[at] = length;
-  }
-  return borders;
 }
 
 /**

@@ -70,3 +70,17 @@ test('a password that the server echoes is redacted from responses and backgroun
     expect(output).not.toMatch(fragments);
   }
 });
+
+test('a truncated error does not end with a part of the password', async () => {
+  const server = createServer((socket) => {
+    socket.on('error', () => socket.destroy());
+    socket.once('data', () => socket.end(`-ERR ${'.'.repeat(965)}${password.repeat(2)}\r\n`));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const config = { plugin_name: 'redis-database-plugin', host: '127.0.0.1', port, username: 'a', password };
+  const output = await mount().request('write', 'config/a', config).catch(inspect);
+  expect(output).toContain('ERR ...');
+  expect(output).not.toMatch(fragments);
+});

@@ -4,6 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import type { ConnectionDetails, Credential, Database, DatabaseKind, StatementLogger } from '../database.ts';
 import { errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
@@ -35,12 +36,13 @@ function openDatabase(
   const connection = { settings: fields, username, password: password?.revealText() ?? '' };
   const call = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
     const response = await plugin.call({ method, connection, user }, signal);
-    const redactPasswords = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
+    const passwords = [connection.password, user['password']];
     if (Array.isArray(response['statements']))
-      for (const statement of response['statements']) logStatement?.(redactPasswords(statement));
+      for (const statement of response['statements'])
+        logStatement?.(redact(String(statement), passwords, Number.POSITIVE_INFINITY));
     const { error } = response;
     if (!isObject(error)) return response['value'];
-    const message = redactPasswords(error['message']).slice(0, errorMessageLengthMax);
+    const message = truncateText(redact(String(error['message']), passwords), errorMessageLengthMax);
     if (error['kind'] === 'login-refused') throw new LoginRefused(message);
     throw new LockstepError(error['kind'] === 'unavailable' ? 'unavailable' : 'failed-precondition', message);
   };

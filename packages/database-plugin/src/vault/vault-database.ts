@@ -21,6 +21,7 @@ import { PluginCallError } from '@lockstep/plugin-host/go-plugin/plugin-client';
 import type { GrpcMethod } from '@lockstep/plugin-host/go-plugin/messages';
 import { credentialTypeCodes, deleteUser, newUser, updateUser } from './messages.ts';
 import type { VaultPlugin } from '@lockstep/plugin-host/go-plugin/vault-plugin';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { VaultPluginSession } from './vault-session.ts';
 
 /**
@@ -180,8 +181,8 @@ export class VaultPluginDatabase implements Database {
   #toLockstepError(error: unknown, secret: unknown): LockstepError {
     if (error instanceof LockstepError) return error;
     if (!(error instanceof PluginCallError)) throw error;
-    const message = redact(error.message, [secret, ...listSecretSettings(this.#config)]).slice(
-      0,
+    const message = truncateText(
+      redact(error.message, [secret, ...listSecretSettings(this.#config)]),
       errorMessageLengthMax,
     );
     const isUnreachable = transportStatuses.has(error.status) || networkErrorPattern.test(message);

@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { FailoverHostList } from '../connections/host-list.ts';
@@ -97,7 +98,7 @@ export class MysqlSessionPool {
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const number = getErrorNumber(error);
     const rawMessage = error instanceof Error ? error.message : String(error);
-    const message = redactStatementSecrets(rawMessage.slice(0, errorMessageLengthMax), context.secrets);
+    const message = redactStatementSecrets(truncateText(rawMessage, errorMessageLengthMax), context.secrets);
     if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
     const description = `${name} returned an error: ${message} (error ${number})`;
     if (number === accessDenied) return new LoginRefused(description);

@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
@@ -101,7 +102,10 @@ export class PostgresqlSessionPool {
     if (context.signal.aborted || isTimeout(error))
       return new LockstepError('unavailable', `${name} did not answer in time`);
     const state = getSqlState(error);
-    const message = redactStatementSecrets(getErrorMessage(error).slice(0, errorMessageLengthMax), context.secrets);
+    const message = redactStatementSecrets(
+      truncateText(getErrorMessage(error), errorMessageLengthMax),
+      context.secrets,
+    );
     if (state === undefined)
       return new LockstepError('unavailable', `${name} can't be reached: ${message || getErrorCode(error)}`);
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;

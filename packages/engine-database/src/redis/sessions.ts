@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { markUnsent } from '../connections/unsent-error.ts';
@@ -79,7 +80,7 @@ export class RedisSessionPool {
     if (error instanceof LockstepError) return error;
     const name = `Redis at ${this.#address.host}:${this.#address.port}`;
     if (signal.aborted || isTimeout(error)) return new LockstepError('unavailable', `${name} did not answer in time`);
-    const message = (error instanceof Error ? error.message : String(error)).slice(0, errorMessageLengthMax);
+    const message = truncateText(error instanceof Error ? error.message : String(error), errorMessageLengthMax);
     if (!(error instanceof RedisReplyError))
       return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
     const description = `${name} returned an error: ${message}`;

@@ -1,3 +1,4 @@
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { expect, test } from 'vitest';
 import { bindStatement } from './bind-statement.ts';
 import { redactStatementSecrets } from './hide-secrets.ts';
@@ -24,4 +25,11 @@ test.each<[string, SqlDialect]>([
 test('fully masks a secret whose escaped forms share a prefix', () => {
   const verifier = 'SCRAM-SHA-256$4096:salt==$stored=:server=';
   expect(redactStatementSecrets(`PASSWORD '${verifier}'`, [verifier])).toBe("PASSWORD '[secret]'");
+});
+
+test('masks a long password in linear time', () => {
+  const long = "€' ".repeat(1300);
+  const startMs = readOwnThreadCpuMs();
+  expect(redactStatementSecrets(`near ${long.slice(0, 900)}`, [long])).toBe('near [secret]');
+  expect(readOwnThreadCpuMs() - startMs).toBeLessThan(200);
 });

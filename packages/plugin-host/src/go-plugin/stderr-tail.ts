@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { stderrLineLengthMax, stderrLinesMax } from '../limits.ts';
 
 /** Retains the last lines of a process's stderr, to explain why it exited. */
@@ -12,7 +13,7 @@ export class StderrTail {
     stream.on('data', (piece: string) => {
       const lines = (this.#rest + piece).split('\n');
       // Truncate long lines to bound memory use.
-      this.#rest = (lines.pop() ?? '').slice(0, stderrLineLengthMax);
+      this.#rest = truncateText(lines.pop() ?? '', stderrLineLengthMax);
       for (const line of lines.slice(-stderrLinesMax)) this.#addLine(line);
     });
   }
@@ -24,7 +25,7 @@ export class StderrTail {
   }
 
   #addLine(line: string): void {
-    const text = extractMessage(line).trim().slice(0, stderrLineLengthMax);
+    const text = truncateText(extractMessage(line).trim(), stderrLineLengthMax);
     if (text === '') return;
     this.#lines.push(text);
     if (this.#lines.length > stderrLinesMax) this.#lines.shift();

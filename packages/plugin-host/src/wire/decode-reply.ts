@@ -1,6 +1,7 @@
 // Validates what a plugin returns. No error message here quotes the reply, which may contain secrets.
 import { isJsonObject, type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import { WireError } from '@lockstep/contract/wire';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import type {
   PluginAlias,
   PluginAuth,
@@ -90,7 +91,7 @@ export function checkNames(names: readonly string[], what: string): readonly str
 }
 
 export function truncate(text: string): string {
-  return text.slice(0, backendErrorLengthMax).toWellFormed();
+  return truncateText(text, backendErrorLengthMax).toWellFormed();
 }
 
 function classifyError(type: number, text: string): PluginError['reason'] {
