@@ -257,7 +257,7 @@ interface MountTarget {
 }
 
 function findBuiltInMount(call: Call, target: MountTarget): MountRecord | undefined {
-  const path = `${target.class === 'auth' ? 'auth/' : ''}${target.path.replace(/\/+$/, '')}/`;
+  const path = `${target.class === 'auth' ? 'auth/' : ''}${target.path.replace(/(?<!\/)\/+$/, '')}/`;
   return listBuiltInMounts(call.state).find((mount) => mount.path === path);
 }
 

@@ -15,7 +15,10 @@ export function encodeBase32(bytes: Uint8Array): string {
  * Decodes base32, tolerating lower case, spaces, dashes and padding in hand-typed keys. Returns undefined if invalid.
  */
 export function decodeBase32(text: string): Buffer | undefined {
-  const normalized = text.toUpperCase().replaceAll(/[\s-]/g, '').replace(/=+$/, '');
+  const normalized = text
+    .toUpperCase()
+    .replaceAll(/[\s-]/g, '')
+    .replace(/(?<!=)=+$/, '');
   const bytes: number[] = [];
   let [bits, accumulator] = [0, 0];
   for (const letter of normalized) {

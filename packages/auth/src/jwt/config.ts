@@ -96,7 +96,8 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     jwksUrl: fields.jwks_url,
     jwksCa: checkTlsCertificates(fields.jwks_ca_pem, 'jwks_ca_pem'),
     // Older nodes expect no final slash.
-    discoveryUrl: call.factVersion >= 6 ? fields.oidc_discovery_url : fields.oidc_discovery_url.replace(/\/+$/, ''),
+    discoveryUrl:
+      call.factVersion >= 6 ? fields.oidc_discovery_url : fields.oidc_discovery_url.replace(/(?<!\/)\/+$/, ''),
     discoveryCa: checkTlsCertificates(fields.oidc_discovery_ca_pem, 'oidc_discovery_ca_pem'),
     boundIssuer: fields.bound_issuer,
     algorithms: fields.jwt_supported_algs,

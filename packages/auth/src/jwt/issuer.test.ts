@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
@@ -124,4 +125,13 @@ describe('jwks_pairs', () => {
     const { logIn } = await setUpPairs({ provider_config: { provider } });
     expect((await logIn()).groups).toEqual(groups);
   });
+});
+
+it('rejects a discovery document with a long issuer, without quoting it', async () => {
+  const { mount, published } = await setUp({ oidc_discovery_url: url });
+  published.issuer = `${'/'.repeat(60_000)}a`;
+  const startMs = readOwnThreadCpuMs();
+  const error = await mount.request('write', 'config', { oidc_discovery_url: url }).catch(String);
+  expect(readOwnThreadCpuMs() - startMs).toBeLessThan(500);
+  expect(error).toContain('did not return the expected document');
 });

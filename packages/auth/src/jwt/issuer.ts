@@ -16,6 +16,7 @@ import { explainMismatch } from './claims.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
 import { createInvalidTokenError } from './validate-token.ts';
+import { urlLengthMax } from './limits.ts';
 
 /** OpenID provider metadata (OpenID Connect Discovery 1.0 §3). */
 export interface ProviderMetadata {
@@ -115,6 +116,7 @@ function parseProviderMetadata(json: unknown): ProviderMetadata | undefined {
     deviceUrl: emptyToUndefined(readString('device_authorization_endpoint')),
     wantsSecretInBody: Array.isArray(methods) && !methods.includes('client_secret_basic'),
   };
+  if (Object.values(provider).some((url) => typeof url === 'string' && url.length > urlLengthMax)) return undefined;
   return provider.issuer === '' || provider.jwksUrl === '' ? undefined : provider;
 }
 
@@ -135,7 +137,7 @@ export async function requireIssuerReachable(call: Call, config: JwtConfig): Pro
  * (OpenID Connect Discovery 1.0 §4.3).
  */
 function requireMatchingIssuer(config: JwtConfig, { issuer }: ProviderMetadata): void {
-  if (issuer.replace(/\/+$/, '') !== config.discoveryUrl.replace(/\/+$/, ''))
+  if (issuer.replace(/(?<!\/)\/+$/, '') !== config.discoveryUrl.replace(/(?<!\/)\/+$/, ''))
     throw new LockstepError(
       'invalid-input',
       `the provider at ${config.discoveryUrl} reports a different issuer: ${issuer}`,

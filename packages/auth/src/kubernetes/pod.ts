@@ -56,7 +56,7 @@ export async function resolveApiServerConnection(
 
 /** Returns the URL for `kubernetes_host`, without a final slash. A host or `host:port` uses HTTPS. */
 export function toApiServerUrl(address: string): string {
-  const host = address.replace(/\/+$/, '');
+  const host = address.replace(/(?<!\/)\/+$/, '');
   return /^(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?$/i.test(host) ? `https://${host}` : host;
 }
 

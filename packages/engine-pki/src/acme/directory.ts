@@ -24,7 +24,7 @@ export interface AcmeDirectory {
 /** Resolves the requested ACME directory. Throws if it does not exist or is not allowed. */
 export function resolveAcmeDirectory(call: Call, values: DirectoryPathParams): AcmeDirectory {
   const config = getAcmeConfig(call.state);
-  const address = getClusterAddress(call).path.replace(/\/+$/, '');
+  const address = getClusterAddress(call).path.replace(/(?<!\/)\/+$/, '');
   if (!config.isEnabled || address === '') throw new LockstepError('not-found', 'ACME is disabled: see config/acme');
   const path = buildDirectoryPath(values);
   const { issuer_ref: issuerRef, role: roleName } = values;

@@ -147,5 +147,5 @@ function parseClusterUrl(call: Call, field: string, url: string | undefined): st
   if (!/^https?:\/\/[\x21-\x7e]+$/i.test(url) || !URL.canParse(url))
     throw new LockstepError('invalid-input', `invalid, non-URL ${field} given to cluster: ${url}`);
   // Older nodes expect no final slash.
-  return call.factVersion >= 6 ? url : url.replace(/\/+$/, '');
+  return call.factVersion >= 6 ? url : url.replace(/(?<!\/)\/+$/, '');
 }

@@ -59,8 +59,8 @@ export function expandUrlTemplates(urls: StoredUrls, { issuerId, cluster, shard 
   if (!urls.isTemplated) return urls;
   const values: { readonly [name: string]: string } = {
     issuer_id: issuerId,
-    cluster_path: cluster.path.replace(/\/+$/, ''),
-    cluster_aia_path: cluster.aiaPath.replace(/\/+$/, ''),
+    cluster_path: cluster.path.replace(/(?<!\/)\/+$/, ''),
+    cluster_aia_path: cluster.aiaPath.replace(/(?<!\/)\/+$/, ''),
   };
   const fill = (url: string): string => expandTemplate(url, values);
   return {

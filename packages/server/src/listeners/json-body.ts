@@ -158,7 +158,7 @@ function normalizeDecimal(text: string): string | undefined {
   if (whole === '') return undefined;
   const digits = (whole + fraction).replace(/^0+/, '');
   if (digits === '') return '0';
-  return `${digits.replace(/0+$/, '')}e${Number(exponent) - fraction.length + digits.length}`;
+  return `${digits.replace(/(?<!0)0+$/, '')}e${Number(exponent) - fraction.length + digits.length}`;
 }
 
 const protoKey = '__proto__';

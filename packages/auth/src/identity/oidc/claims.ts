@@ -11,7 +11,7 @@ const reservedClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce',
 /** Validates a claims template, which may be base64-encoded, and returns its text. */
 export function validateClaimsTemplate(given: string): string {
   const decoded = Buffer.from(given, 'base64').toString();
-  const template = /^[\w+/\s]+=*\s*$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
+  const template = /^[\w+/\s]+(?:=+\s*)?$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
   if (template !== '') renderClaims(template, { identity: emptyIdentity, nowMs: 0 });
   return template;
 }

@@ -78,7 +78,7 @@ function subscribe(
 }
 
 function trimSlashes(path: string): string {
-  return path.replace(/^\/+|\/+$/g, '');
+  return path.replace(/^\/+|(?<!\/)\/+$/g, '');
 }
 
 /** Returns the position at the end of this node's event history. */

@@ -258,7 +258,7 @@ function validateTimeout(seconds: number): number {
 
 /** Normalizes a mount path. Rejects built-in mounts, which cannot be forwarded. */
 function parseMountPath(input: string): string {
-  const path = `${input.replace(/^\/+|\/+$/g, '')}/`;
+  const path = `${input.replace(/^\/+|(?<!\/)\/+$/g, '')}/`;
   if (path === '/' || /^(?:sys|cubbyhole|identity|auth\/token)\/|^auth\/$/.test(path))
     throw fieldError('path', 'must be a secrets engine or auth method that is not a built-in mount');
   return path;
