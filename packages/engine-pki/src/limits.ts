@@ -111,6 +111,8 @@ export const celProgramTimeoutMs = 1_000;
 export const expiryScanIntervalMs = 60_000;
 /** Maximum certificate index entries that the expiry scan reads per batch. This bounds the rate of expiry events. */
 export const expiryScanBatchSizeMax = 256;
+/** Maximum length of a certificate's name in an event, so that a batch of the expiry scan fits in a transaction. */
+export const eventNameLengthMax = 1_024;
 export const pauseBetweenExpiryScanBatchesMs = 500;
 /**
  * Maximum number of roles in the filter for certificate expiry events. Each scan step writes the filter to the Raft

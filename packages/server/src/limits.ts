@@ -155,6 +155,8 @@ export const isolatedProcessTimeoutMs = 15_000;
 export const listedTokensMax = 100_000;
 /** Maximum storage keys deleted per cleanup transaction. Small batches avoid stalling requests. */
 export const keysPerExpirySweepMax = 512;
+/** Size above which a background job divides a batch. It is a sixth of the largest transaction. */
+export const backgroundBatchBytesMax: number = 256 * 1024;
 
 /** Maximum number of namespaces that one cleanup round visits. Their transactions share log entries. */
 export const namespacesPerSweepMax = 32;

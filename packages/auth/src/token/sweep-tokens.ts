@@ -8,7 +8,7 @@ import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
   readonly facts: readonly Buffer[];
-  /** Preconditions that the tokens have not changed since the scan. */
+  /** Preconditions that the tokens have not changed since the scan, one for each fact. */
   readonly expects: readonly Expectation[];
   /** Key at which the next scan resumes. */
   readonly next: string;

@@ -29,6 +29,7 @@ test.each([
   [{ certificates: [{ ...certificate, reload_error: 'no key' }] }, /^problem: .* its grpc certificate.*no key$/],
   [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, /^warning: node-1 can't use the seal aws/],
   [{ audit_devices: { 'file/': {} } }, /^warning: only one audit device on node-1/],
+  [{ failing_jobs: [{ job: 'the cleanup', error: 'too large' }] }, /^problem: the cleanup keeps failing.*too large$/],
   [{ seconds_since_shedding: 0 }, /^warning: node-1 was overloaded/],
   [{ seconds_since_shedding: 900 }, /^$/],
   [{ last_snapshot: null }, /^warning: no snapshot was ever saved from the current nodes$/],

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import { formatValue } from '../output.ts';
+import { formatPrintable, formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';
 import { diagnoseClusterTime } from './time.ts';
@@ -20,6 +20,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
   const [nodes, failed] = [listObjects(diagnostics, 'nodes'), listObjects(diagnostics, 'failed_nodes')];
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
+    ...nodes.flatMap(diagnoseJobs),
     ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
     ...diagnoseClusterTime(getObjectField(diagnostics, 'time')),
     ...listObjects(diagnostics, 'backpressure').map(({ kind, mount }) =>
@@ -91,6 +92,15 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
         ),
       ),
   ];
+}
+
+function diagnoseJobs(node: JsonObject): readonly DoctorFinding[] {
+  return listObjects(node, 'failing_jobs').map(({ job, error }) =>
+    createProblemFinding(
+      formatPrintable(`${formatValue(job)} keeps failing on ${formatValue(node['name'])}: ${formatValue(error)}`),
+      'see "Failing background jobs" in docs/operations/monitoring.md',
+    ),
+  );
 }
 
 function diagnoseFailedMember(node: JsonObject): DoctorFinding {

@@ -2,9 +2,11 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatSerial } from '@lockstep/x509/serials';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import { formatIsoTime } from '../iso-time.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
+import { eventNameLengthMax } from '../limits.ts';
 
 /** Adds a `pki/revoke` event for each certificate that the handler revokes, unless it is revoked already. */
 export function withRevocationEvents<Values>(
@@ -49,7 +51,7 @@ function buildEvent(
     issuer_id: issuerId,
     not_after: formatIsoTime(notAfterSeconds * 1000),
     role,
-    name: names[0] ?? '',
+    name: truncateText(names[0] ?? '', eventNameLengthMax),
   };
   return { type, path: `cert/${metadata.serial_number}`, metadata };
 }

@@ -21,6 +21,8 @@ export function startLeaderJobs(
   readonly due: ScheduledJobWorker;
 } {
   const { host, log, opened } = options;
+  const { jobFailures } = host;
+  jobFailures.logTo(log);
   const cursor = newSweepCursor();
   const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
   const backpressure = new ExpiryBackpressure(host, log.named('storage'));
@@ -39,12 +41,14 @@ export function startLeaderJobs(
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
-      const timers = await maintainClusterTime(host, log, deadline);
+      const timers =
+        (await jobFailures.attempt('the time checkpoint', () => maintainClusterTime(host, log, deadline))) ?? 0;
       const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
       await uses.sweep(host.estimateNowMs(0), deadline);
       return timers === 0 ? swept : { keys: swept.keys + timers, isMore: true };
     },
+    onStall: (error) => log.warn('sweep-failed', toErrorLogFields(error)),
     onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
   });
   opened.defer(() => sweeper.close());

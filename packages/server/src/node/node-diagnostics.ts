@@ -65,6 +65,7 @@ async function readStatus(
       expires: new Date(expiresMs).toISOString(),
       reload_error: reloadError,
     })),
+    failing_jobs: node.host.jobFailures.list(),
     seconds_since_shedding: node.metrics.secondsSinceShedding ?? null,
     last_snapshot: (await readLastSnapshotSave(node.config.dataDirectory)) ?? null,
     // Read last, because it has the node's time.

@@ -52,6 +52,7 @@ import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import { withCarriedBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { OffloadTask } from '../offload/run-offloaded-function.ts';
+import { JobFailureLog } from '../telemetry/job-failures.ts';
 
 export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
@@ -87,6 +88,8 @@ export class Host implements Authorizer, EngineRunner {
   readonly loginFailures: HostOptions['loginFailures'];
   readonly serviceDenials: Pick<ServiceDenialLog, 'record' | 'read'>;
   readonly uses: UseRecorder;
+  /** Only the main thread runs background jobs. */
+  readonly jobFailures: JobFailureLog = new JobFailureLog();
   readonly acls: AclCache = new AclCache();
   /**
    * In-flight requests that were already counted against their token's use limit. Prevents counting a failed request

@@ -57,3 +57,11 @@ export const logMonitorSlowClientTimeoutMs = 30_000;
 /** Maximum number and total length of the request values that are redacted from a plugin's error. */
 export const redactedInputsMax = 32;
 export const redactedInputsLengthMax = 16_384;
+
+/** Consecutive failures after which a background job is reported. It is logged again whenever their number doubles. */
+export const reportedJobAttemptsMin = 3;
+/** Maximum failing jobs that a node remembers, and that its diagnostics list. */
+export const failingJobsMax = 1_000;
+export const failingJobsListedMax = 20;
+/** Time after which a job that has not run again is forgotten, because its subject or the leadership is gone. */
+export const jobFailureRetentionMs: number = 15 * 60_000;

@@ -35,14 +35,28 @@ type ScanCall = Pick<Call, 'now' | 'signal'>;
 
 /** Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion. */
 export async function* scanCredentials(host: EngineRunner, call: ScanCall, top: Scope): AsyncGenerator<Credential> {
+  for await (const { credentials } of scanCredentialSources(host, call, top)) yield* credentials;
+}
+
+/** Like {@link scanCredentials}, but with one scan for each mount. `path` is relative to `scope`. */
+export async function* scanCredentialSources(
+  host: EngineRunner,
+  call: ScanCall,
+  top: Scope,
+): AsyncGenerator<{ readonly scope: Scope; readonly path: string; readonly credentials: AsyncIterable<Credential> }> {
   for await (const scope of scanScopes(host, top)) {
     // Leases come first, because an older lease loses its links when its token is revoked.
-    yield* scanLeases(host, call, scope);
-    yield* scanTokens(host, call, scope);
-    for (const mount of listCredentialMounts(host, scope.id)) yield* scanMount(host, call, scope, mount);
+    yield { scope, path: 'sys/leases/', credentials: scanLeases(host, call, scope) };
+    yield { scope, path: 'auth/token/', credentials: scanTokens(host, call, scope) };
+    for (const mount of listCredentialMounts(host, scope.id))
+      yield { scope, path: mount.view.path, credentials: scanMount(host, call, scope, mount) };
     const { view, engine } = findEngineForScheduledJob(host, scope.mounts.identity) ?? {};
     if (view !== undefined && engine?.credentials !== undefined)
-      yield* scanMount(host, call, scope, { view, store: engine.credentials });
+      yield {
+        scope,
+        path: 'identity/',
+        credentials: scanMount(host, call, scope, { view, store: engine.credentials }),
+      };
   }
 }
 

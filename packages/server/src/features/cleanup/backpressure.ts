@@ -9,6 +9,7 @@ import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { findScope } from '../../request/scope.ts';
 import type { Logger } from '../../telemetry/log.ts';
+import { type BatchWriter, recordInBatches } from '../../request/batches.ts';
 
 /** Called after expired credentials of one issuance group were removed, the oldest `lagMs` after it was due. */
 export type RemovalListener = (group: string, count: number, lagMs: number) => void;
@@ -64,7 +65,7 @@ function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): Readon
   return new Map([...allowances].filter(([group, allowance]) => !isTokenIssuanceGroup(group) || allowance >= mean));
 }
 
-type BackpressureHost = Pick<LogWriter, 'confirmRead' | 'factVersion' | 'recordFacts' | 'state'>;
+type BackpressureHost = BatchWriter & Pick<LogWriter, 'confirmRead' | 'factVersion' | 'state'>;
 
 /** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */
 export class ExpiryBackpressure {
@@ -96,7 +97,7 @@ export class ExpiryBackpressure {
         factVersion,
         fact: hostFacts.encode({ type: 'issuanceLimitSet', ...limit }),
       }));
-      await this.#host.recordFacts({ facts, expects: [] }, deadline);
+      await recordInBatches(this.#host, facts, { deadline, build: (part) => ({ facts: part }) });
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next interval tries again.
       if (error instanceof LockstepError) return;

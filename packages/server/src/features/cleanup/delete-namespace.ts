@@ -25,7 +25,7 @@ import { containmentPrefix, itemsPrefix } from '@lockstep/auth/token/containment
 import { type ConditionalBatch, hasMountCleanupWork, toHostFactRecord } from './sweep-mounts.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
-import { keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
+import { mountsClosedPerSweepMax } from '../../limits.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 
 /** Builds the next batch of steps 1 to 3. It has no facts while the deletion waits. */
@@ -33,6 +33,7 @@ export async function buildClosingBatch(
   host: StateReader,
   scope: Scope,
   deletion: NamespaceDeletion,
+  limit: number,
 ): Promise<ConditionalBatch> {
   const { factVersion } = host;
   const table = readMountTable(host.state(scope.mounts.system));
@@ -41,8 +42,8 @@ export async function buildClosingBatch(
     .map(({ id }) => systemFacts.encode({ type: 'mountClosed', id }));
   const facts = [
     ...closed.map((fact) => ({ mount: scope.mounts.system, factVersion, fact })),
-    ...(await buildTokenStoreFacts(host, scope)),
-    ...(deletion.isForced ? await buildAbandonedLeaseFacts(host, scope) : []),
+    ...(await buildTokenStoreFacts(host, scope, limit)),
+    ...(deletion.isForced ? await buildAbandonedLeaseFacts(host, scope, limit) : []),
   ];
   if (facts.length > 0 || table.all.length > 0) return toBatch(facts);
   if (!deletion.isNameFreed)
@@ -58,15 +59,15 @@ export async function buildClosingBatch(
 }
 
 /** Builds the next batch of step 4. No fact can add a key any more, so an empty scan is final. */
-export async function buildPurgeBatch(host: StateReader, scope: Scope): Promise<ConditionalBatch> {
+export async function buildPurgeBatch(host: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
   const others = [
-    ...(await buildTokenStoreFacts(host, scope)),
-    ...(await buildJobCancellationFacts(host, scope)),
-    ...(await buildContainmentPurgeFacts(host, scope)),
+    ...(await buildTokenStoreFacts(host, scope, limit)),
+    ...(await buildJobCancellationFacts(host, scope, limit)),
+    ...(await buildContainmentPurgeFacts(host, scope, limit)),
   ];
   if (others.length > 0) return toBatch(others);
   for (const mount of Object.values(scope.mounts)) {
-    const keys = await host.state(mount).keys({ prefix: '', limit: keysPerExpirySweepMax });
+    const keys = await host.state(mount).keys({ prefix: '', limit });
     if (keys.length > 0)
       return { ...toBatch([toHostFactRecord(host, { type: 'keysDropped', mount, keys })]), keys: keys.length };
   }
@@ -78,10 +79,14 @@ export function toNamespaceFactRecord(host: StateReader, fact: NamespaceFact): F
 }
 
 /** Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store. */
-async function buildTokenStoreFacts(host: StateReader, { id: namespace }: Scope): Promise<readonly FactRecord[]> {
+async function buildTokenStoreFacts(
+  host: StateReader,
+  { id: namespace }: Scope,
+  limit: number,
+): Promise<readonly FactRecord[]> {
   const mount = clusterMounts.token;
   const state = host.state(mount);
-  const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit: keysPerExpirySweepMax });
+  const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit });
   const [roles, holders] = [rolePrefix(namespace), tokensWithDependentsPrefix(namespace)];
   const toFact = (key: string): TokenFact => {
     if (key.startsWith(roles)) return { type: 'roleRemoved', name: key.slice(roles.length), namespace };
@@ -93,20 +98,28 @@ async function buildTokenStoreFacts(host: StateReader, { id: namespace }: Scope)
 }
 
 /** Builds the next fact that removes the namespace's containments from the token store. */
-async function buildContainmentPurgeFacts(host: StateReader, scope: Scope): Promise<readonly FactRecord[]> {
+async function buildContainmentPurgeFacts(
+  host: StateReader,
+  scope: Scope,
+  limit: number,
+): Promise<readonly FactRecord[]> {
   const mount = clusterMounts.token;
   const [first] = await host.state(mount).keys({ prefix: `${containmentPrefix}${scope.id}/`, limit: 1 });
   if (first === undefined) return [];
   const key = first.slice(containmentPrefix.length);
-  const items = await host.state(mount).keys({ prefix: itemsPrefix(key), limit: keysPerExpirySweepMax });
+  const items = await host.state(mount).keys({ prefix: itemsPrefix(key), limit });
   const itemIds = items.map((item) => item.slice(itemsPrefix(key).length));
   return [
     { mount, factVersion: host.factVersion, fact: tokenFacts.encode({ type: 'containmentPurged', key, itemIds }) },
   ];
 }
 
-async function buildAbandonedLeaseFacts(host: StateReader, { mounts }: Scope): Promise<readonly FactRecord[]> {
-  const ids = await listLeaseIds(host.state(mounts.lease), { prefix: '', limit: keysPerExpirySweepMax });
+async function buildAbandonedLeaseFacts(
+  host: StateReader,
+  { mounts }: Scope,
+  limit: number,
+): Promise<readonly FactRecord[]> {
+  const ids = await listLeaseIds(host.state(mounts.lease), { prefix: '', limit });
   if (ids.length === 0) return [];
   return [
     { mount: mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode({ type: 'leasesDeleted', ids }) },
@@ -114,13 +127,17 @@ async function buildAbandonedLeaseFacts(host: StateReader, { mounts }: Scope): P
 }
 
 /** Builds the facts that remove the namespace's jobs and their retry records from the cluster's schedule. */
-async function buildJobCancellationFacts(host: StateReader, scope: Scope): Promise<readonly FactRecord[]> {
+async function buildJobCancellationFacts(
+  host: StateReader,
+  scope: Scope,
+  limit: number,
+): Promise<readonly FactRecord[]> {
   const state = host.state(internalMountId);
   const facts: FactRecord[] = [];
   for (const prefix of [jobRunTimeStoragePrefix, jobRetryStoragePrefix]) {
     for (const entry of await state.keys({
       prefix: prefix + qualifyMountId(scope.id, ''),
-      limit: keysPerExpirySweepMax,
+      limit,
     })) {
       const slash = entry.indexOf('/', prefix.length);
       const job = { mount: entry.slice(prefix.length, slash), key: entry.slice(slash + 1) };

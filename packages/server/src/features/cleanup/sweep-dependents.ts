@@ -13,11 +13,17 @@ import {
 } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngine } from '../../apply/mount-engines.ts';
-import { disabledMountPurgeDelayMs, keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
+import {
+  backgroundBatchBytesMax,
+  disabledMountPurgeDelayMs,
+  keysPerExpirySweepMax,
+  mountsClosedPerSweepMax,
+} from '../../limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Scope } from '../../request/scope.ts';
+import { fitBatch, measureBatch } from '../../request/batches.ts';
 
 export interface CleanupBatch {
   readonly facts: readonly FactRecord[];
@@ -47,6 +53,7 @@ export async function sweepMountsBeingDisabled(
     else cursors.set(mount.id, step.next);
     const tableWrites = facts.filter((fact) => fact.mount === scope.mounts.system).length;
     if (keys >= keysPerExpirySweepMax || tableWrites >= mountsClosedPerSweepMax) break;
+    if (step.facts.length > 0 && measureBatch({ facts }) >= backgroundBatchBytesMax) break;
   }
   return { facts, keys };
 }
@@ -57,9 +64,18 @@ export async function sweepMountBeingDisabled(
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
 ): Promise<CleanupBatch & { readonly next: string }> {
+  return await fitBatch(keysPerExpirySweepMax, (limit) => buildUnmountBatch(host, closing, after, limit));
+}
+
+async function buildUnmountBatch(
+  host: StateReader,
+  closing: Pick<MountRecord, 'id' | 'path'>,
+  after: string,
+  limit: number,
+): Promise<CleanupBatch & { readonly next: string }> {
   const mounts = getSiblingMounts(closing.id);
   const prefix = tokensByAuthMountPrefix(closing.id);
-  const logins = await host.state(clusterMounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
+  const logins = await host.state(clusterMounts.token).keys({ prefix, limit });
   const leases = host.state(mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
@@ -74,8 +90,7 @@ export async function sweepMountBeingDisabled(
       next: '',
     };
   }
-  const ids =
-    count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit: keysPerExpirySweepMax });
+  const ids = count === 0 ? [] : await listLeaseIds(leases, { prefix: closing.path, after, limit });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === closing.id && !lease.isRevoking;
@@ -89,7 +104,7 @@ export async function sweepMountBeingDisabled(
       ...buildLeaseRevocationFacts(host, mounts.lease, activeIds),
     ],
     keys: logins.length + activeIds.length,
-    next: ids.length === keysPerExpirySweepMax ? (ids.at(-1) ?? '') : '',
+    next: ids.length === limit ? (ids.at(-1) ?? '') : '',
   };
 }
 

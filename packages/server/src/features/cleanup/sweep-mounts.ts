@@ -10,6 +10,7 @@ import type { TransactionExpectation, FactRecord } from '../../apply/transaction
 import { keysPerExpirySweepMax, mountsPurgedPerCleanupMax } from '../../limits.ts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
 import type { TokenCleanupCursor } from './sweep-token-dependents.ts';
+import { fitBatch } from '../../request/batches.ts';
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
 export interface ConditionalBatch extends CleanupBatch {
@@ -34,7 +35,7 @@ export async function buildMountCleanupBatches(
     { ...closing, expects: [] },
     { ...moved, expects: [], passed: advance },
     { ...(await buildFactsToPurgeDisabledMounts(host, scope, now)), expects: [] },
-    await sweepDisabledMount(host, scope),
+    await fitBatch(keysPerExpirySweepMax, (limit) => sweepDisabledMount(host, scope, limit)),
   ];
 }
 
@@ -49,14 +50,14 @@ export async function hasMountCleanupWork(host: StateReader, scope: Scope): Prom
 }
 
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
-async function sweepDisabledMount(host: StateReader, scope: Scope): Promise<ConditionalBatch> {
+async function sweepDisabledMount(host: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
   const system = host.state(scope.mounts.system);
   const [first] = await system.keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(mountPendingDeletionPrefix.length);
-  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: keysPerExpirySweepMax });
+  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
-  const isLast = keys.length < keysPerExpirySweepMax;
+  const isLast = keys.length < limit;
   const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
   const facts = [...dropped, ...purged].map((fact) => toHostFactRecord(host, fact));
   return { facts, expects: [], keys: keys.length + purged.length };

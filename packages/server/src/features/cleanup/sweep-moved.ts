@@ -10,6 +10,7 @@ import { keysPerExpirySweepMax } from '../../limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import type { Scope } from '../../request/scope.ts';
+import { fitBatch } from '../../request/batches.ts';
 
 type Step = CleanupBatch & { readonly next: string };
 
@@ -22,16 +23,15 @@ type Step = CleanupBatch & { readonly next: string };
 export async function sweepRemountedLeases(host: StateReader, scope: Scope, after: string): Promise<Step> {
   const moved = readMountTable(host.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
-  return after.startsWith(leasePrefix)
-    ? await sweepOldPathLeases(host, moved, after)
-    : await sweepOldPathTokens(host, moved, after);
+  const sweep = after.startsWith(leasePrefix) ? sweepOldPathLeases : sweepOldPathTokens;
+  return await fitBatch(keysPerExpirySweepMax, (limit) => sweep(host, moved, after, limit));
 }
 
-async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: string, limit: number): Promise<Step> {
   const tokens = host.state(clusterMounts.token);
   const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
-  const keys = await tokens.keys({ prefix, from, limit: keysPerExpirySweepMax });
+  const keys = await tokens.keys({ prefix, from, limit });
   const ids = keys
     .map((key) => key.slice(prefix.length))
     .filter((id) => readTokenRecord(tokens, id)?.path.startsWith(moved.movedFrom) === true);
@@ -43,20 +43,20 @@ async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: 
       fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
     })),
     keys: keys.length,
-    next: keys.length < keysPerExpirySweepMax ? leasePrefix : (keys.at(-1) ?? ''),
+    next: keys.length < limit ? leasePrefix : (keys.at(-1) ?? ''),
   };
 }
 
-async function sweepOldPathLeases(host: StateReader, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathLeases(host: StateReader, moved: MountRecord, after: string, limit: number): Promise<Step> {
   const mounts = getSiblingMounts(moved.id);
   const leases = host.state(mounts.lease);
   const cursor = after.slice(leasePrefix.length);
-  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: keysPerExpirySweepMax });
+  const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit });
   const activeIds = ids.filter((id) => {
     const lease = readLease(leases, id);
     return lease?.mount === moved.id && !lease.isRevoking;
   });
-  const isLast = ids.length < keysPerExpirySweepMax;
+  const isLast = ids.length < limit;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
   const done = { mount: mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {

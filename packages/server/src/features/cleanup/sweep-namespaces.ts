@@ -10,8 +10,10 @@ import {
 } from './sweep-mounts.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
-import { getRecordScope } from '../../request/scope.ts';
-import { namespacesPerSweepMax } from '../../limits.ts';
+import { findScope, getRecordScope } from '../../request/scope.ts';
+import { keysPerExpirySweepMax, namespacesPerSweepMax } from '../../limits.ts';
+import { fitBatch } from '../../request/batches.ts';
+import type { Host } from '../../request/host.ts';
 
 interface NamespaceSweep {
   readonly cursor: SweepCursor;
@@ -24,14 +26,21 @@ interface NamespaceSweep {
  * Takes one cleanup step in each of the next few namespaces that are marked as having work. Other namespaces are not
  * read. Returns the number of keys cleaned up.
  */
-export async function sweepNamespaces(host: StateReader, sweep: NamespaceSweep): Promise<number> {
+export async function sweepNamespaces(
+  host: StateReader & Pick<Host, 'jobFailures'>,
+  sweep: NamespaceSweep,
+): Promise<number> {
   const { cursor } = sweep;
   const prefix = namespaceSweepPrefix;
   const range = { prefix, from: cursor.namespaces || prefix, limit: namespacesPerSweepMax };
   const markers = await host.state(clusterMounts.namespace).keys(range);
   cursor.namespaces = markers.length < namespacesPerSweepMax ? '' : `${markers.at(-1)}\0`;
   const counts = await Promise.all(
-    markers.map((key) => sweepNamespace(host, NamespaceId(key.slice(prefix.length)), sweep)),
+    markers.map(async (key) => {
+      const id = NamespaceId(key.slice(prefix.length));
+      const job = `the cleanup of the namespace ${findScope(host, id)?.path ?? id}`;
+      return (await host.jobFailures.attempt(job, () => sweepNamespace(host, id, sweep))) ?? 0;
+    }),
   );
   return counts.reduce((sum, count) => sum + count, 0);
 }
@@ -41,12 +50,16 @@ async function sweepNamespace(host: StateReader, id: NamespaceId, sweep: Namespa
   const record = readNamespace(host.state(mount), id);
   if (record === undefined) return 0;
   const scope = getRecordScope(record);
-  if (record.deletion?.isPurging === true) return await sweep.record([await buildPurgeBatch(host, scope)]);
+  if (record.deletion?.isPurging === true)
+    return await sweep.record([await fitBatch(keysPerExpirySweepMax, (limit) => buildPurgeBatch(host, scope, limit))]);
   const key = namespaceSweepPrefix + id;
   const markerUnchanged = { kind: 'unchanged', mount, key, version: host.state(mount).version(key) } as const;
   const keys = await sweep.record(await buildMountCleanupBatches(host, scope, sweep));
-  if (record.deletion !== undefined)
-    return keys + (await sweep.record([await buildClosingBatch(host, scope, record.deletion)]));
+  const { deletion } = record;
+  if (deletion !== undefined) {
+    const batch = await fitBatch(keysPerExpirySweepMax, (limit) => buildClosingBatch(host, scope, deletion, limit));
+    return keys + (await sweep.record([batch]));
+  }
   if (await hasMountCleanupWork(host, scope)) return keys;
   const facts = [toNamespaceFactRecord(host, { type: 'namespaceSwept', id })];
   return keys + (await sweep.record([{ facts, expects: [markerUnchanged], keys: 1 }]));

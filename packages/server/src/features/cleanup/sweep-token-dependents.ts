@@ -11,6 +11,8 @@ import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPe
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../request/scope.ts';
+import { type BatchContext, type BatchWriter, fitBatch, tryRecordInBatches } from '../../request/batches.ts';
+import type { Host } from '../../request/host.ts';
 
 type CleanupHost = Pick<StateReader, 'state' | 'factVersion'>;
 
@@ -45,7 +47,10 @@ interface Dependents {
 interface DependentsBatch extends CleanupBatch {
   /** True if the facts add entries to the index of tokens that await cleanup. */
   readonly hasQueuedMore: boolean;
+  readonly tokens: readonly Dependents[];
 }
+
+type DependentsPage = DependentsBatch & { readonly next: TokenCleanupCursor | undefined };
 
 /**
  * Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes.
@@ -58,7 +63,38 @@ interface DependentsBatch extends CleanupBatch {
 export async function sweepTokenChildrenAndLeases(
   host: CleanupHost,
   cursor: TokenCleanupCursor | undefined,
-): Promise<DependentsBatch & { readonly next: TokenCleanupCursor | undefined }> {
+): Promise<DependentsPage> {
+  return await fitBatch(keysPerExpirySweepMax, (limit) => buildPage(host, cursor, limit));
+}
+
+/**
+ * Records a page. The scan skips a token whose cleanup fails, and finds it again in its next pass.
+ *
+ * @returns The number of keys cleaned up, and the next cursor.
+ */
+export async function recordDependentsPage(
+  host: CleanupHost & BatchWriter & Pick<Host, 'jobFailures'>,
+  { tokens, keys, next }: DependentsPage,
+  context: BatchContext,
+): Promise<Pick<DependentsPage, 'keys' | 'next'>> {
+  const errors = await tryRecordInBatches(host, tokens, { ...context, build: (part) => buildBatch(host, part) });
+  for (const token of tokens)
+    if (errors.has(token))
+      host.jobFailures.add('the cleanup after a revoked token', errors.get(token), token.cleanupId);
+    else host.jobFailures.clear(token.cleanupId);
+  const failed = [...errors.keys()];
+  const isNextFailed = failed.some(({ cleanupId }) => revokedTokenCleanupPrefix + cleanupId === next?.key);
+  return {
+    keys: keys - buildBatch(host, failed).keys,
+    next: isNextFailed ? { key: `${next?.key}\0`, version: 0, afterLeaseId: '' } : next,
+  };
+}
+
+async function buildPage(
+  host: CleanupHost,
+  cursor: TokenCleanupCursor | undefined,
+  limit: number,
+): Promise<DependentsPage> {
   const state = host.state(clusterMounts.token);
   const from = cursor?.key ?? revokedTokenCleanupPrefix;
   const keys = await state.keys({ prefix: revokedTokenCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
@@ -74,7 +110,7 @@ export async function sweepTokenChildrenAndLeases(
     })),
   );
   const batch: Dependents[] = [];
-  let remaining = keysPerExpirySweepMax;
+  let remaining = limit;
   for (const { position, probe } of probes) {
     if (remaining <= 0) return { ...buildBatch(host, batch), next: position };
     const found = probe.isComplete ? probe : await listDependents(host, position, remaining);
@@ -148,6 +184,7 @@ function buildBatch(host: CleanupHost, batch: readonly Dependents[]): Dependents
   return {
     facts: [...tokens.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })), ...data],
     keys: batch.reduce((sum, found) => sum + countDependents(found), finished.length),
+    tokens: batch,
     hasQueuedMore: batch.some(({ namespaces }) => namespaces.length > 0),
   };
 }

@@ -8,12 +8,35 @@ import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { getTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
-import { sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
+import { recordDependentsPage, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
-import { encodeTransaction } from '../../apply/transaction.ts';
+import { type BatchContext, recordInBatches, tryRecordInBatches } from '../../request/batches.ts';
 import { findTenantId, rootScope } from '../../request/scope.ts';
 import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch, type SweepCursor } from './sweep-mounts.ts';
 import { sweepNamespaces } from './sweep-namespaces.ts';
+import type { Host } from '../../request/host.ts';
+import { isConflict } from '../../telemetry/job-failures.ts';
+
+type SweepHost = LogWriter & Pick<Host, 'jobFailures'>;
+type Swept = { readonly keys: number; readonly isMore: boolean };
+/** Records what a step of the round has found. */
+type Commit = () => Promise<Swept>;
+
+interface Round {
+  readonly host: SweepHost;
+  readonly cursor: SweepCursor;
+  readonly range: { readonly nowMs: number; readonly createdFromMs: number };
+  readonly context: BatchContext;
+  readonly onRemoved: RemovalListener | undefined;
+}
+
+const steps: readonly (readonly [job: string, prepare: (round: Round) => Promise<Commit>])[] = [
+  ['the removal of idempotency records', prepareIdempotencyRecords],
+  ['the removal of expired tokens', prepareExpiredTokens],
+  ['the removal of invalid tokens', prepareInvalidatedTokens],
+  ['the cleanup after revoked tokens', prepareDependents],
+  ["the cleanup of the root namespace's mounts", prepareMounts],
+];
 
 export function newSweepCursor(): SweepCursor {
   return {
@@ -31,67 +54,96 @@ export function newSweepCursor(): SweepCursor {
 /**
  * Runs one cleanup round. Removes a limited number of expired idempotency records and invalid tokens, and cleans up
  * after revoked tokens, disabled mounts and deleted namespaces. Also adds this build to the version history if it is missing.
+ * A step or namespace that fails is reported in `host.jobFailures`, and the others continue.
  *
  * @returns The number of storage keys cleaned up, and whether more remain.
  * @throws {LockstepError} If no leader is available.
  */
 export async function sweepExpiredRecords(
-  host: LogWriter,
+  host: SweepHost,
   deadline: number,
   cursor: SweepCursor = newSweepCursor(),
   onRemoved?: RemovalListener,
-): Promise<{ readonly keys: number; readonly isMore: boolean }> {
+): Promise<Swept> {
   const now = await host.confirmRead(deadline);
   const { restoredIndex } = host;
   // Removing a token revokes its leases, so a token that may have lost a renewal must stay.
   const createdFromMs = getPausedPromotionMs(host);
   if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
     Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
-  const range = { nowMs: now, createdFromMs };
+  const context = { restoredIndex, decidedMs: now, deadline };
+  const round = { host, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
+  const prepared = steps.map(([job, prepare]) => ({ job, commit: prepare(round) }));
+  await Promise.allSettled(prepared.map(({ commit }) => commit));
+  let [keys, isMore] = [0, false];
+  for (const { job, commit } of prepared) {
+    const swept = await host.jobFailures.attempt(job, async () => await (await commit)());
+    keys += swept?.keys ?? 0;
+    isMore ||= swept?.isMore === true;
+  }
+  const record = (batches: readonly ConditionalBatch[]): Promise<number> => recordBatches(round, batches);
+  const namespaceKeys = await sweepNamespaces(host, { cursor, now, record });
+  // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
+  return { keys: keys + namespaceKeys, isMore: isMore || namespaceKeys > 0 };
+}
+
+async function prepareIdempotencyRecords({ host, range, context }: Round): Promise<Commit> {
+  const expired = await listExpiredIdempotencyKeys(host.state(internalMountId), range.nowMs, keysPerExpirySweepMax);
+  return async () => {
+    await recordInBatches(host, expired, {
+      ...context,
+      build: (dueKeys) => ({ facts: [toHostFactRecord(host, { type: 'idempotencyRecordsExpired', dueKeys })] }),
+    });
+    return { keys: expired.length, isMore: expired.length === keysPerExpirySweepMax };
+  };
+}
+
+async function prepareExpiredTokens(round: Round): Promise<Commit> {
+  const { host, cursor, range, onRemoved } = round;
   const state = host.state(clusterMounts.token);
   const expired = await findExpiredTokens(state, { ...range, from: cursor.expired, limit: keysPerExpirySweepMax });
   const expiredByGroup = groupByIssuanceGroup(host, expired.ids);
-  const dead = await findInvalidatedTokens(state, {
+  return async () => {
+    await removeTokens(round, expired);
+    cursor.expired = expired.next;
+    for (const [group, { length }] of expiredByGroup) onRemoved?.(group, length, expired.lagMs);
+    return { keys: expired.facts.length, isMore: expired.isFull };
+  };
+}
+
+async function prepareInvalidatedTokens(round: Round): Promise<Commit> {
+  const { host, cursor, range } = round;
+  const dead = await findInvalidatedTokens(host.state(clusterMounts.token), {
     ...range,
     from: cursor.allTokens,
     limit: tokensScannedPerCleanupMax,
     rollbackMs: host.rollback.timeMs,
   });
-  const dependents = await sweepTokenChildrenAndLeases(host, cursor.dependents);
-  const mounts = await buildMountCleanupBatches(host, rootScope, { cursor, now });
-  const batches = [
-    await sweepIdempotencyRecords(host, now),
-    {
-      ...toTokenBatch(host, expired),
-      passed: () => {
-        cursor.expired = expired.next;
-        for (const [group, { length }] of expiredByGroup) onRemoved?.(group, length, expired.lagMs);
-      },
-    },
-    toTokenBatch(host, dead),
-    { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
-    ...mounts,
-    {
-      facts: buildVersionHistoryFacts(host.state(clusterMounts.system), host.factVersion),
-      expects: [],
-      keys: 0,
-    },
-  ];
-  // Advance the token scan even if its cleanup batch fails below. The next full scan finds any tokens that were missed.
+  // Advance the token scan even if its batch fails. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
-  const record = (list: readonly ConditionalBatch[]): Promise<number> =>
-    recordBatches(host, list, { restoredIndex, decidedMs: now, deadline });
-  const rootKeys = await record(batches);
-  const namespaceKeys = await sweepNamespaces(host, { cursor, now, record });
-  // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
-  const isUnfinished =
-    namespaceKeys > 0 ||
-    expired.isFull ||
-    mounts.some(({ keys }) => keys > 0) ||
-    dependents.next !== undefined ||
-    dependents.hasQueuedMore;
-  const isMore = isUnfinished || batches.some(({ keys }) => keys >= keysPerExpirySweepMax);
-  return { keys: rootKeys + namespaceKeys, isMore };
+  return async () => {
+    await removeTokens(round, dead);
+    return { keys: dead.facts.length, isMore: false };
+  };
+}
+
+async function prepareDependents({ host, cursor, context }: Round): Promise<Commit> {
+  const page = await sweepTokenChildrenAndLeases(host, cursor.dependents);
+  return async () => {
+    const { keys, next } = await recordDependentsPage(host, page, context);
+    cursor.dependents = next;
+    return { keys, isMore: next !== undefined || page.hasQueuedMore || keys >= keysPerExpirySweepMax };
+  };
+}
+
+async function prepareMounts(round: Round): Promise<Commit> {
+  const { host, cursor, range } = round;
+  const mounts = await buildMountCleanupBatches(host, rootScope, { cursor, now: range.nowMs });
+  const facts = buildVersionHistoryFacts(host.state(clusterMounts.system), host.factVersion);
+  return async () => ({
+    keys: await recordBatches(round, [...mounts, { facts, expects: [], keys: 0 }]),
+    isMore: mounts.some(({ keys }) => keys > 0),
+  });
 }
 
 function groupByIssuanceGroup(host: StateReader, tokenIds: readonly string[]): ReadonlyMap<string, readonly string[]> {
@@ -102,38 +154,26 @@ function groupByIssuanceGroup(host: StateReader, tokenIds: readonly string[]): R
 }
 
 /** Records each batch in its own transaction. Returns the number of keys that the applied batches cleaned up. */
-async function recordBatches(
-  host: LogWriter,
-  batches: readonly ConditionalBatch[],
-  { deadline, ...decided }: { readonly restoredIndex: number; readonly decidedMs: number; readonly deadline: number },
-): Promise<number> {
-  let keys = 0;
-  for (const { facts, expects, keys: swept, passed } of batches) {
-    if (facts.length > 0) {
-      const transaction = encodeTransaction({ facts, expects, idempotency: undefined, ...decided });
-      const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
-      // After a conflict or a lost leader, the next round retries the batch.
-      if (recorded.kind !== 'applied') continue;
-      keys += swept;
-    }
-    passed?.();
-  }
-  return keys;
+async function recordBatches({ host, context }: Round, batches: readonly ConditionalBatch[]): Promise<number> {
+  const errors = await tryRecordInBatches(host, batches, {
+    ...context,
+    countMax: 1,
+    build: ([one]) => one ?? { facts: [] },
+  });
+  const applied = batches.filter((batch) => !errors.has(batch));
+  for (const { passed } of applied) passed?.();
+  // After a conflict, the next round retries the batch.
+  for (const error of errors.values()) if (!isConflict(error)) throw error;
+  return applied.reduce((sum, { facts, keys }) => sum + (facts.length > 0 ? keys : 0), 0);
 }
 
-async function sweepIdempotencyRecords(host: StateReader, now: number): Promise<ConditionalBatch> {
-  const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, keysPerExpirySweepMax);
-  return {
-    facts: dueKeys.length === 0 ? [] : [toHostFactRecord(host, { type: 'idempotencyRecordsExpired', dueKeys })],
-    expects: [],
-    keys: dueKeys.length,
-  };
-}
-
-function toTokenBatch(host: StateReader, { facts, expects }: TokenSweepBatch): ConditionalBatch {
-  return {
-    facts: facts.map((fact) => ({ mount: clusterMounts.token, factVersion: host.factVersion, fact })),
-    expects: expects.map((expect) => ({ ...expect, mount: clusterMounts.token })),
-    keys: facts.length,
-  };
+async function removeTokens({ host, context }: Round, { facts, expects }: TokenSweepBatch): Promise<void> {
+  const mount = clusterMounts.token;
+  await recordInBatches(host, [...facts.entries()], {
+    ...context,
+    build: (part) => ({
+      facts: part.map(([, fact]) => ({ mount, factVersion: host.factVersion, fact })),
+      expects: part.flatMap(([at]) => expects[at] ?? []).map((expect) => ({ ...expect, mount })),
+    }),
+  });
 }

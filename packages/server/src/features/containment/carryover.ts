@@ -10,7 +10,7 @@ import {
 } from '@lockstep/auth/token/facts.generated';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
-import { requestDeadlineMs } from '../../limits.ts';
+import { recordInBatches } from '../../request/batches.ts';
 import type { Host } from '../../request/host.ts';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { getTenantId } from '../../request/scope.ts';
@@ -56,13 +56,15 @@ export async function listUnwrittenContainments(host: CarryoverHost): Promise<re
 export async function writeContainmentsBack(host: LogWriter, containments: readonly Containment[]): Promise<void> {
   if (host.factVersion < provenanceFactVersion) return;
   const missing = await filterYielding(containments, (one) => isMissing(host, one));
-  for (let at = 0; at < missing.length; at += recordsPerBatchMax) {
-    const facts = missing.slice(at, at + recordsPerBatchMax).flatMap((one) => {
-      const scope = findContainmentScope(host, one);
-      return scope ? [toFactRecord(host, { ...one, type: 'containmentStarted', tenant: getTenantId(scope) })] : [];
-    });
-    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
-  }
+  await recordInBatches(host, missing, {
+    countMax: recordsPerBatchMax,
+    build: (part) => ({
+      facts: part.flatMap((one) => {
+        const scope = findContainmentScope(host, one);
+        return scope ? [toFactRecord(host, { ...one, type: 'containmentStarted', tenant: getTenantId(scope) })] : [];
+      }),
+    }),
+  });
 }
 
 /** Reports whether the state lacks a containment, its latest blocks or its name. */
@@ -102,10 +104,9 @@ export async function writeItemsBack(host: LogWriter, saved: SavedItems): Promis
       // The snapshot's older secret differs from the listed one, but does not replace it.
       return isItemOpen(host, item, 0) ? item : { ...item, revision: '' };
     });
-    for (let at = 0; at < reopened.length; at += recordsPerBatchMax) {
-      const items = reopened.slice(at, at + recordsPerBatchMax);
-      const facts = [toFactRecord(host, { type: 'containmentItemsStored', key, items })];
-      await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
-    }
+    await recordInBatches(host, reopened, {
+      countMax: recordsPerBatchMax,
+      build: (items) => ({ facts: [toFactRecord(host, { type: 'containmentItemsStored', key, items })] }),
+    });
   }
 }

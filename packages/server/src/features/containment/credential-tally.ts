@@ -1,13 +1,14 @@
 import { refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import type { CredentialList } from '@lockstep/contract/containment-reports';
+import { truncateText } from '@lockstep/contract/truncate-text';
 import type { UseCaller } from '../../apply/uses/facts.generated.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { isWithin, type Scope } from '../../request/scope.ts';
 import { identifyCaller } from '../../request/uses/identify-caller.ts';
 import { type Credential, findLoginPrincipal } from '../access/credentials.ts';
 import { countNames, createHoldings, formatHolding, type Holdings } from '../access/holdings.ts';
-import { callersPerScanMax, credentialsListedMax } from './limits.ts';
+import { callersPerScanMax, credentialsListedMax, listedNameLengthMax } from './limits.ts';
 
 /** Collects the credentials of one containment during a scan or a dry run. */
 export class CredentialTally {
@@ -44,7 +45,10 @@ export class CredentialTally {
     if (isEnding && (isHandedOver || (isOwn && ++this.#ownCount > 1))) this.handedOverCount++;
     // An SVID can log in to another tenant's namespace, whose names must stay hidden.
     if (!isWithin(credential.scope, this.scope.id)) return isEnding;
-    if (count <= credentialsListedMax) list.items.push(formatHolding(host, this.scope, credential, isHandedOver));
+    if (count <= credentialsListedMax) {
+      const holding = formatHolding(host, this.scope, credential, isHandedOver);
+      list.items.push({ ...holding, name: truncateText(holding.name, listedNameLengthMax) });
+    }
     if (isEnding && credential.kind === 'token' && this.callers.size < callersPerScanMax) {
       const caller = identifyCaller(credential.token);
       this.callers.set(caller.id, caller);

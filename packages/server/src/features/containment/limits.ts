@@ -20,6 +20,8 @@ export const aclChecksPerContainmentMax = 2_000_000;
 export const callersPerScanMax = 1_000;
 /** Credentials of each kind that a status names. */
 export const credentialsListedMax = 20;
+/** Maximum length of such a credential's name. One fact holds all of them. */
+export const listedNameLengthMax = 512;
 /** Gaps in the record of uses, or paths of deleted mounts, that a status names. */
 export const gapsListedMax = 10;
 /** Revocations or items per transaction. Applying one takes a few milliseconds. */

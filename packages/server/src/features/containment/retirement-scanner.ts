@@ -7,15 +7,13 @@ import {
 } from '@lockstep/auth/token/containment/retirements';
 import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import { parsePrincipal } from '@lockstep/contract/provenance';
-import type { FactRecord } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { rootScope } from '../../request/scope.ts';
-import { type Credential, scanCredentials } from '../access/credentials.ts';
+import { recordInBatches } from '../../request/batches.ts';
+import type { Credential } from '../access/credentials.ts';
 import { recordsPerBatchMax, rescanPauseFactor, retirementsPerScanMax } from './limits.ts';
-import { buildRevocations } from './revocations.ts';
+import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
 
 /**
@@ -40,11 +38,6 @@ export class RetirementScanner {
     const startMs = performance.now();
     if (startMs < this.#pausedUntilMs) return;
     const { restoredIndex } = host;
-    const record = async (facts: readonly FactRecord[]): Promise<void> => {
-      if (host.restoredIndex !== restoredIndex)
-        throw new LockstepError('contended', 'a restore has replaced the scanned state');
-      await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
-    };
     const store = getStore(host);
     const [pending, oldest] = [
       await store.keys({ prefix: retiringPrefix, limit: retirementsPerScanMax }),
@@ -57,36 +50,32 @@ export class RetirementScanner {
     if (pending.length === 0 && !oldest.some(isExpired(host.estimateNowMs(0)))) return;
     const call = { now: await host.confirmRead(startMs + requestDeadlineMs), signal: this.#signal };
     try {
-      if (pending.length > 0) await this.#scan(call, pending, record);
-      const keys = oldest.filter(isExpired(call.now));
-      if (keys.length > 0) await record([toFactRecord(host, { type: 'retirementsExpired', keys })]);
+      if (pending.length > 0) await this.#scan(call, pending, restoredIndex);
+      await recordInBatches(host, oldest.filter(isExpired(call.now)), {
+        restoredIndex,
+        build: (keys) => ({ facts: [toFactRecord(host, { type: 'retirementsExpired', keys })] }),
+      });
     } finally {
       this.#pausedUntilMs = performance.now() + rescanPauseFactor.min * (performance.now() - startMs);
     }
   }
 
-  async #scan(
-    call: Pick<Call, 'now' | 'signal'>,
-    keys: readonly string[],
-    record: (facts: readonly FactRecord[]) => Promise<void>,
-  ): Promise<void> {
+  async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[], restoredIndex: number): Promise<void> {
     const host = this.#host;
     const principals = keys.map((key) => key.slice(retiringPrefix.length));
     const retiring = new Set(principals);
     const findBlock = (principal: string): Block | undefined =>
       retiring.has(principal) ? findRetirement(getStore(host), principal) : undefined;
-    const batch: Credential[] = [];
-    for await (const credential of scanCredentials(host, call, rootScope)) {
-      if (!isRetired(credential, findBlock) || (credential.kind === 'lease' && credential.lease.isRevoking)) continue;
-      if (batch.push(credential) === recordsPerBatchMax)
-        await record(await buildRevocations(host, call, batch.splice(0)));
-    }
-    await record(await buildRevocations(host, call, batch));
-    // Nothing can derive from a blocked principal, and a failed batch has ended the scan. So one scan is complete.
-    while (principals.length > 0)
-      await record([
-        toFactRecord(host, { type: 'retirementsScanned', principals: principals.splice(0, recordsPerBatchMax) }),
-      ]);
+    const match = (credential: Credential): readonly string[] =>
+      isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
+    const { isComplete, failed } = await revokeMatching(host, { kind: 'retired', call, restoredIndex, match });
+    // Nothing can derive from a blocked principal, so one scan without a failure is enough.
+    const finished = isComplete ? principals.filter((principal) => !failed.has(principal)) : [];
+    await recordInBatches(host, finished, {
+      restoredIndex,
+      countMax: recordsPerBatchMax,
+      build: (part) => ({ facts: [toFactRecord(host, { type: 'retirementsScanned', principals: part })] }),
+    });
   }
 }
 

@@ -1,34 +1,35 @@
 import {
   containmentPrefix,
   endingIndexPrefix,
+  parseContainmentKey,
   readContainment,
   readContainmentCounter,
   readItem,
   readScan,
 } from '@lockstep/auth/token/containment/records';
 import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
-import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { rootScope, type Scope } from '../../request/scope.ts';
-import { type Credential, findLoginPrincipal, scanCredentials } from '../access/credentials.ts';
+import { recordBatch, recordInBatches } from '../../request/batches.ts';
+import type { Host } from '../../request/host.ts';
+import type { Scope } from '../../request/scope.ts';
+import { type Credential, findLoginPrincipal } from '../access/credentials.ts';
 import { countNames } from '../access/holdings.ts';
 import type { FlushMembers, MemberFlush } from '../access/uses/evidence.ts';
 import { type CarryoverHost, listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
 import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
-import { buildRevocations } from './revocations.ts';
+import { type RevocationResult, revokeMatching } from './revoke-matching.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
 
 interface ScannerOptions {
-  readonly host: ItemSearch['host'] & CarryoverHost;
+  readonly host: ItemSearch['host'] & CarryoverHost & Pick<Host, 'jobFailures'>;
   readonly flushMembers: FlushMembers;
   /** Aborts when the node stops. */
   readonly signal: AbortSignal;
@@ -41,14 +42,29 @@ interface Target {
   readonly version: number;
 }
 
+type ScanResult = RevocationResult<CredentialTally> & Pick<ItemSearch, 'unlinked'>;
+
+const failureAdvice = "It is repeated. The cluster's operators find the cause with `lockstep doctor`.";
+/** The problems that keep a containment unfinished. They name nothing, because the cause can lie in another namespace. */
+const scanProblems = {
+  reading: `The last scan could not read all credentials. ${failureAdvice}`,
+  revoking: `The last scan could not revoke some credentials. ${failureAdvice}`,
+  listing: `The last scan could not complete the lists. ${failureAdvice}`,
+};
+const isScanProblem = (problem: string): boolean => Object.values(scanProblems).includes(problem);
+
 /**
  * Revokes the credentials of all unfinished containments in one scan of the cluster, and lists their items. It repeats the
  * scan until one finds nothing. No credential can derive from a blocked one, so a new leader simply starts again.
  */
 export class ContainmentScanner {
   readonly #options: ScannerOptions;
-  /** The restore whose containments are in the state, and on whose state the current scan is based. */
+  /** The restore on whose state the current scan is based. */
   #restoredIndex = 0;
+  /** The restore whose containments are in the state. */
+  #writtenIndex = 0;
+  /** Monotonic time of the last turn of each unfinished containment and of its tenant, by key or namespace ID. */
+  #servedMs = new Map<string, number>();
   /** Monotonic time before which only a new containment starts a scan. */
   #pausedUntilMs = 0;
   #pauseFactor: number = rescanPauseFactor.min;
@@ -62,25 +78,42 @@ export class ContainmentScanner {
     const { host, signal } = this.#options;
     const { restoredIndex } = host;
     if (host.factVersion < provenanceFactVersion) return false;
-    if (restoredIndex !== this.#restoredIndex) await writeContainmentsBack(host, await listUnwrittenContainments(host));
+    if (restoredIndex !== this.#writtenIndex)
+      await host.jobFailures.attempt('the recording of containments after a restore', async () => {
+        await writeContainmentsBack(host, await listUnwrittenContainments(host));
+        this.#writtenIndex = restoredIndex;
+      });
     this.#restoredIndex = restoredIndex;
     if (readContainmentCounter(getStore(host), 'ending') === 0) return false;
     const startMs = performance.now();
     const call = { now: await host.confirmRead(startMs + requestDeadlineMs), signal };
     const targets = await this.#listTargets();
     if (startMs < this.#pausedUntilMs && targets.every(({ scan }) => scan.scannedMs > 0)) return false;
-    const { unlinked, hasRevoked } = await this.#revokeMatching(call, targets);
+    const result = await this.#revokeMatching(call, targets);
+    const { unlinked, hasRevoked } = result;
     const listingEndMs = performance.now() + listingDurationMsMax;
     let flush: MemberFlush | undefined;
     for (const target of targets) {
       const { tally, scan } = target;
-      let { problems } = scan;
+      for (const key of [scan.key, tally.containment.tenant]) this.#servedMs.set(key, performance.now());
+      const name = `the containment ${tally.scope.path}${parseContainmentKey(scan.key).id}`;
+      let problems: readonly string[] = scan.problems.filter((problem) => !isScanProblem(problem));
       // The last scan lists again, for the requests that were in flight during the first.
-      if (scan.scannedMs === 0 || toCredentialList(tally.ending).total === 0) {
+      if (
+        scan.scannedMs === 0 ||
+        toCredentialList(tally.ending).total === 0 ||
+        scan.problems.includes(scanProblems.listing)
+      ) {
         flush ??= await this.#options.flushMembers();
-        problems = await this.#storeItems({ host, call, tally, flush, unlinked, untilMs: scan.startedMs });
+        const search = { host, call, tally, flush, unlinked, untilMs: scan.startedMs };
+        const listed = await host.jobFailures.attempt(`the listing of ${name}`, () => this.#storeItems(search));
+        problems = listed ?? [...problems, scanProblems.listing];
       }
-      await this.#storeScan(target, { problems, scannedMs: call.now });
+      if (!result.isComplete) problems = [...problems, scanProblems.reading];
+      if (result.failed.has(tally)) problems = [...problems, scanProblems.revoking];
+      await host.jobFailures.attempt(`the update of ${name}`, () =>
+        this.#storeScan(target, { problems, scannedMs: call.now }),
+      );
       if (performance.now() > listingEndMs) return true;
     }
     this.#pausedUntilMs = hasRevoked ? 0 : performance.now() + this.#pauseFactor * (performance.now() - startMs);
@@ -88,7 +121,7 @@ export class ContainmentScanner {
     return hasRevoked;
   }
 
-  /** Returns the root namespace's containments first, and then those that have waited longest. */
+  /** Returns the unfinished containments in the order of their turns. */
   async #listTargets(): Promise<readonly Target[]> {
     const { host } = this.#options;
     const state = getStore(host);
@@ -101,42 +134,43 @@ export class ContainmentScanner {
       const tally = new CredentialTally(containment, scope);
       targets.push({ tally, scan: readScan(state, key), version: state.version(containmentPrefix + key) });
     }
-    const rank = ({ tally }: Target): number => Number(tally.scope.id !== rootNamespace);
-    return targets.sort((a, b) => rank(a) - rank(b) || a.scan.scannedMs - b.scan.scannedMs);
+    return this.#order(targets);
   }
 
-  async #revokeMatching(
-    call: ItemSearch['call'],
-    targets: readonly Target[],
-  ): Promise<Pick<ItemSearch, 'unlinked'> & { readonly hasRevoked: boolean }> {
+  /**
+   * The root namespace's containments come first, unless their last scan failed. The tenants then take turns, starting
+   * with the one that has waited longest, so that no tenant's slow or failing lists can use all the time of every scan.
+   */
+  #order(targets: readonly Target[]): readonly Target[] {
+    const getServedMs = ({ scan }: Target): number => this.#servedMs.get(scan.key) ?? 0;
+    const keys = targets.flatMap(({ scan, tally }) => [scan.key, tally.containment.tenant]);
+    this.#servedMs = new Map(keys.map((key) => [key, this.#servedMs.get(key) ?? 0]));
+    const waiting = targets.toSorted((a, b) => getServedMs(a) - getServedMs(b) || a.scan.scannedMs - b.scan.scannedMs);
+    const byTenant = Map.groupBy(waiting, ({ tally }) => tally.containment.tenant);
+    const turns = [...byTenant].flatMap(([tenant, own]) =>
+      own.map((target, at) => {
+        const isFirst = tenant === rootNamespace && !target.scan.problems.some(isScanProblem);
+        return { target, turn: isFirst ? -1 : at, servedMs: this.#servedMs.get(tenant) ?? 0 };
+      }),
+    );
+    return turns.sort((a, b) => a.turn - b.turn || a.servedMs - b.servedMs).map(({ target }) => target);
+  }
+
+  async #revokeMatching(call: ItemSearch['call'], targets: readonly Target[]): Promise<ScanResult> {
     const { host } = this.#options;
     const byPrincipal = Map.groupBy(
       targets.flatMap(({ tally }) => tally.containment.principals.map((principal) => ({ principal, tally }))),
       ({ principal }) => principal,
     );
     const unlinked = new Map<Scope, number>();
-    const batch: Credential[] = [];
-    let hasRevoked = false;
-    for await (const credential of scanCredentials(host, call, rootScope)) {
+    const match = (credential: Credential): readonly CredentialTally[] => {
       if (isUnlinked(credential)) unlinked.set(credential.scope, 1 + (unlinked.get(credential.scope) ?? 0));
       const principals = [findLoginPrincipal(credential) ?? '', ...credential.links.map(({ principal }) => principal)];
       const tallies = new Set(principals.flatMap((one) => byPrincipal.get(one) ?? []).map(({ tally }) => tally));
-      const isEnding = [...tallies].map((tally) => tally.add(host, credential)).includes(true);
-      if (!isEnding || (credential.kind === 'lease' && credential.lease.isRevoking)) continue;
-      hasRevoked = true;
-      if (batch.push(credential) === recordsPerBatchMax) await this.#revoke(call, batch.splice(0));
-    }
-    await this.#revoke(call, batch);
-    return { unlinked, hasRevoked };
-  }
-
-  async #revoke(call: ItemSearch['call'], batch: readonly Credential[]): Promise<void> {
-    const { host } = this.#options;
-    const facts = await buildRevocations(host, call, batch);
-    // A tenant that disables a mount must not end the scan for the others. The next scan finds these credentials again.
-    await this.#record(facts).catch((error: unknown) => {
-      if (!(error instanceof LockstepError) || error.code !== 'contended') throw error;
-    });
+      return [...tallies].filter((tally) => tally.add(host, credential));
+    };
+    const result = await revokeMatching(host, { kind: 'contained', call, restoredIndex: this.#restoredIndex, match });
+    return { ...result, unlinked };
   }
 
   /** Stores the new items. A known item keeps its revision and its dismissal. Returns the problems of the evidence. */
@@ -146,10 +180,11 @@ export class ContainmentScanner {
     const { items: found, problems } = await findItems(search);
     const added = await filterYielding(found, ({ id }) => readItem(getStore(host), key, id)?.blockedMs !== blockedMs);
     const fitting = added.slice(0, countRoom(host, 'items', tenant));
-    for (let at = 0; at < fitting.length; at += recordsPerBatchMax) {
-      const items = fitting.slice(at, at + recordsPerBatchMax);
-      await this.#record([toFactRecord(host, { type: 'containmentItemsStored', key, items })]);
-    }
+    await recordInBatches(host, fitting, {
+      restoredIndex: this.#restoredIndex,
+      countMax: recordsPerBatchMax,
+      build: (items) => ({ facts: [toFactRecord(host, { type: 'containmentItemsStored', key, items })] }),
+    });
     return fitting.length === added.length ? problems : [...new Set([...problems, tooManyItemsProblem])];
   }
 
@@ -164,7 +199,9 @@ export class ContainmentScanner {
     for (const name of Object.values(countNames))
       revoked[name] = (revoked[name] ?? 0) + Math.max(0, tally.ending.counts[name] - (before.ending.counts[name] ?? 0));
     const credentialsJson = JSON.stringify({ ending, spared: toCredentialList(tally.spared), revoked });
-    if (scan.scannedMs > 0 && ending.total > 0 && credentialsJson === scan.credentialsJson) return;
+    const isFinished = ending.total === 0 && !result.problems.some(isScanProblem);
+    const isUnchanged = credentialsJson === scan.credentialsJson && result.problems.join() === scan.problems.join();
+    if (scan.scannedMs > 0 && !isFinished && isUnchanged) return;
     this.#pauseFactor = rescanPauseFactor.min;
     // A containment that was widened during this scan needs another.
     const key = containmentPrefix + scan.key;
@@ -174,15 +211,9 @@ export class ContainmentScanner {
       ...result,
       type: 'containmentScanned',
       credentialsJson,
-      isFinished: ending.total === 0,
+      isFinished,
     } as const;
-    await this.#record([toFactRecord(host, fact)], [{ kind: 'unchanged', mount: clusterMounts.token, key, version }]);
-  }
-
-  async #record(facts: readonly FactRecord[], expects: readonly TransactionExpectation[] = []): Promise<void> {
-    const { host } = this.#options;
-    if (host.restoredIndex !== this.#restoredIndex)
-      throw new LockstepError('contended', 'a restore has replaced the scanned state');
-    await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
+    const expects = [{ kind: 'unchanged', mount: clusterMounts.token, key, version }] as const;
+    await recordBatch(host, { facts: [toFactRecord(host, fact)], expects }, { restoredIndex: this.#restoredIndex });
   }
 }

@@ -1,6 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { MountId } from '@lockstep/contract/ids';
@@ -10,6 +10,7 @@ import type { EngineRunner, LogWriter, StateReader } from '../../request/host-in
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../request/scope.ts';
+import { recordInBatches } from '../../request/batches.ts';
 
 /**
  * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and
@@ -27,7 +28,7 @@ export async function revokeLease(
   const mount = getCallScope(options.call).mounts.lease;
   const lease = readLease(host.state(mount), options.id);
   if (lease === undefined) return {};
-  await record(host, mount, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
+  await record(host, mount, 'leaseRevocationsStarted', [lease.id]);
   if (!areRequestedCallsAllowed(host)) {
     if (options.isSync) throw createExternalCallsPausedError();
     return { warnings: [createExternalCallsPausedError().message] };
@@ -65,12 +66,12 @@ export async function revokeLeasesByPrefix(
     warnings.push(...((await revokeLease(host, { ...options, id })).warnings ?? []));
   };
   if (options.isForced && readLease(host.state(mount), options.prefix) !== undefined)
-    await record(host, mount, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
+    await record(host, mount, 'leasesDeleted', [options.prefix]);
   else await revoke(options.prefix);
   await revokeTokensByPrefix(host, prefix, options.call);
   // Mark all leases for revocation first, so that one unreachable database does not leave the remaining leases valid.
   for await (const ids of leasePages(host, prefix, options.call))
-    await record(host, mount, [{ type: options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
+    await record(host, mount, options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids);
   if (options.isSync && !options.isForced)
     for await (const ids of leasePages(host, prefix, options.call)) for (const id of ids) await revoke(id);
   return warnings.length === 0 ? {} : { warnings: warnings.slice(0, 1) };
@@ -87,7 +88,12 @@ export async function revokeLeasesOfToken(host: LogWriter, tokenId: string): Pro
     const keys = await host.state(mount).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
-    await record(host, mount, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
+    await record(
+      host,
+      mount,
+      'leaseRevocationsStarted',
+      keys.map((key) => key.slice(prefix.length)),
+    );
     from = `${last}\0`;
   }
 }
@@ -107,8 +113,13 @@ async function* leasePages(host: StateReader, prefix: string, call: LeaseCall): 
   }
 }
 
-async function record(host: LogWriter, mount: MountId, facts: readonly LeaseFact[]): Promise<void> {
-  const { factVersion } = host;
-  const records = facts.map((fact) => ({ mount, factVersion, fact: leaseFacts.encode(fact) }));
-  await host.recordFacts({ facts: records, expects: [] }, performance.now() + requestDeadlineMs);
+async function record(
+  host: LogWriter,
+  mount: MountId,
+  type: 'leaseRevocationsStarted' | 'leasesDeleted',
+  leaseIds: readonly string[],
+): Promise<void> {
+  await recordInBatches(host, leaseIds, {
+    build: (ids) => ({ facts: [{ mount, factVersion: host.factVersion, fact: leaseFacts.encode({ type, ids }) }] }),
+  });
 }

@@ -30,13 +30,15 @@ import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.gen
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { type DueJob, getJobRunTime, listDueJobs } from '@lockstep/storage/schedule-index';
 import type { Logger } from '../../telemetry/log.ts';
+import type { Host } from '../../request/host.ts';
+import { findScope } from '../../request/scope.ts';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
  * exponential backoff.
  */
 export class ScheduledJobWorker {
-  readonly #host: EngineRunner;
+  readonly #host: EngineRunner & Pick<Host, 'jobFailures'>;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
   readonly #onRemoved: RemovalListener;
@@ -62,7 +64,7 @@ export class ScheduledJobWorker {
   #failedCount = 0;
 
   constructor(options: {
-    readonly host: EngineRunner;
+    readonly host: EngineRunner & Pick<Host, 'jobFailures'>;
     /** Returns true if this node is the leader and is unsealed. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;
@@ -300,7 +302,18 @@ export class ScheduledJobWorker {
   }
 
   async #runTimer(due: DueJob, context: JobContext): Promise<void> {
-    const nextMs = await this.#timers.run(due, context);
+    const host = this.#host;
+    const id = `${due.mount}/${due.key}`;
+    const nextMs = await this.#timers.run(due, context).catch((error: unknown) => {
+      // Engines report the failures of external systems. `outcome-unknown` includes a fact that cannot be applied.
+      if (error instanceof LockstepError && !['too-large', 'internal', 'outcome-unknown'].includes(error.code))
+        throw error;
+      const view = findEngineForScheduledJob(host, due.mount)?.view;
+      const path = view === undefined ? due.mount : (findScope(host, view.namespace)?.path ?? '') + view.path;
+      if (!this.#closing.signal.aborted) host.jobFailures.add(`a scheduled job of ${path}`, error, id);
+      throw error;
+    });
+    host.jobFailures.clear(id);
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
     if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
   }

@@ -23,19 +23,23 @@ import { describeHistory } from './evidence.ts';
 import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
 import { appRoles } from '@lockstep/auth/approle/find-role';
 import { accessorIndexKey } from '@lockstep/auth/approle/keys';
+import { tryRecordInBatches } from '../../../request/batches.ts';
+import type { Host } from '../../../request/host.ts';
+import type { Transaction } from '../../../apply/transaction.ts';
+import { reportedJobAttemptsMin } from '../../../telemetry/limits.ts';
 
 /** The mount ID of the one use that stands for all of a caller's uses of deleted mounts. No mount has it. */
 const deletedMountId = '(deleted)';
 
 /** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
 export class UseSweeper {
-  readonly #host: LogWriter;
+  readonly #host: LogWriter & Pick<Host, 'jobFailures'>;
   readonly #limits: UseLimits;
   /** The ranges that the current scan has not finished. */
   #ranges: readonly { readonly prefix: string; readonly from?: string }[] = [];
   #startedMs: number | undefined;
 
-  constructor(host: LogWriter, limits: UseLimits = useLimits) {
+  constructor(host: LogWriter & Pick<Host, 'jobFailures'>, limits: UseLimits = useLimits) {
     this.#host = host;
     this.#limits = limits;
   }
@@ -61,6 +65,17 @@ export class UseSweeper {
   async #removeObsolete(page: readonly string[], deadline: number): Promise<void> {
     const host = this.#host;
     const nowMs = await host.confirmRead(deadline);
+    const build = (keys: readonly string[]): Pick<Transaction, 'facts' | 'expects'> => this.#buildRemoval(keys, nowMs);
+    // The next scan is hours away, so repeat a failure now, until it is reported.
+    for (let [keys, attempt] = [page, 0]; keys.length > 0 && attempt < reportedJobAttemptsMin; attempt++) {
+      const errors = await tryRecordInBatches(host, keys, { build, decidedMs: nowMs, deadline });
+      for (const [key, error] of errors) host.jobFailures.add('the removal of a recorded use', error, key);
+      keys = [...errors.keys()];
+    }
+  }
+
+  #buildRemoval(page: readonly string[], nowMs: number): Pick<Transaction, 'facts' | 'expects'> {
+    const host = this.#host;
     const stableMs = nowMs - sumTimeGaps(listTimeGaps(host.state(internalMountId), nowMs));
     const state = getUsesState(host);
     const shortened = new Set<string>();
@@ -69,7 +84,7 @@ export class UseSweeper {
     );
     const logins = page.filter((key) => !obsolete.has(key) && isLoginWithDeletedSecretId(host, key, stableMs));
     const keys = [...obsolete, ...logins];
-    if (keys.length === 0) return;
+    if (keys.length === 0) return { facts: [], expects: [] };
     const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
     const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
@@ -86,7 +101,7 @@ export class UseSweeper {
       (key) => ({ kind: 'unchanged', mount: clusterMounts.uses, key, version: state.version(key) }) as const,
     );
     const records = facts.map((fact) => toUsesFactRecord(host.factVersion, fact));
-    await host.recordFacts({ facts: records, expects, decidedMs: nowMs }, deadline);
+    return { facts: records, expects };
   }
 
   /** @param shortened - Receives the tenants that lose a use before the end of its normal retention. */

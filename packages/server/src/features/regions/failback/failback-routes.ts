@@ -6,9 +6,10 @@ import { LogIndex, Term } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { EntryBody } from '@lockstep/contract/log.generated';
 import { ReadSet } from '@lockstep/contract/read-set';
+import { transactionBytesMax } from '@lockstep/core/limits';
 import type { SealController } from '../../../apply/seal-controller.ts';
-import { decodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
-import { requestDeadlineMs } from '../../../limits.ts';
+import { decodeTransaction, type Transaction, type TransactionExpectation } from '../../../apply/transaction.ts';
+import { recordInBatches } from '../../../request/batches.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import type { LogWriter } from '../../../request/host-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
@@ -74,12 +75,11 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
     for (const bytes of body?.transactions ?? []) {
       await setImmediate();
       if (request.signal.aborted) throw new LockstepError('outcome-unknown', 'the client disconnected');
-      const reads = new ReadSet();
-      const lost = host.trackReads(reads, () => examineLostTransaction(host, decodeTransaction(bytes)));
+      const transaction = decodeTransaction(bytes);
+      const lost = examineLostTransaction(host, transaction);
       if (lost.length === 0) continue;
-      const facts = mustRepeat ? lost.flatMap(({ repeat }) => repeat ?? []) : [];
-      const expects = reads.take<TransactionExpectation>([]);
-      await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
+      const positions = lost.flatMap(({ repeat }, at) => (repeat === undefined ? [] : [at]));
+      if (mustRepeat) await repeatFacts(host, transaction, positions);
       transactions.push({
         index: entry.index,
         time: new Date(body?.timeMs ?? 0).toISOString(),
@@ -88,6 +88,18 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
     }
   }
   return { data: { transactions, unreadable_indexes: unreadable } };
+}
+
+/** Repeats lost facts in one transaction, unless their expectations make it too large or one of them fails. */
+async function repeatFacts(host: LogWriter, transaction: Transaction, positions: readonly number[]): Promise<void> {
+  await recordInBatches(host, positions, {
+    bytesMax: transactionBytesMax,
+    build: (part) => {
+      const reads = new ReadSet();
+      const lost = host.trackReads(reads, () => examineLostTransaction(host, transaction));
+      return { facts: part.flatMap((at) => lost[at]?.repeat ?? []), expects: reads.take<TransactionExpectation>([]) };
+    },
+  });
 }
 
 /** Returns undefined if the entry is corrupt, or its key was generated after the fork. */

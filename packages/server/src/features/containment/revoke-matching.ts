@@ -1,0 +1,77 @@
+import type { Call } from '@lockstep/contract/engine';
+import { tryRecordInBatches } from '../../request/batches.ts';
+import type { Host } from '../../request/host.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
+import { findScope, rootScope } from '../../request/scope.ts';
+import { isClusterFailure } from '../../telemetry/job-failures.ts';
+import { type Credential, scanCredentialSources } from '../access/credentials.ts';
+import { recordsPerBatchMax } from './limits.ts';
+import { buildRevocations } from './revocations.ts';
+
+interface RevocationScan<Owner> {
+  /** Distinguishes the scans in reports of failures. */
+  readonly kind: 'contained' | 'retired';
+  readonly call: Pick<Call, 'now' | 'signal'>;
+  readonly restoredIndex: number;
+  /** Returns the containments or retirements that end a credential. */
+  readonly match: (credential: Credential) => readonly Owner[];
+}
+
+export interface RevocationResult<Owner> {
+  readonly hasRevoked: boolean;
+  /** False if some credentials could not be read. Any owner may then have more. */
+  readonly isComplete: boolean;
+  /** The owners of the credentials whose revocation failed. */
+  readonly failed: ReadonlySet<Owner>;
+}
+
+/** Scans all credentials of the cluster, and revokes the matching ones. It reports and skips a credential or mount that fails. */
+export async function revokeMatching<Owner>(
+  host: EngineRunner & Pick<Host, 'jobFailures'>,
+  { kind, call, restoredIndex, match }: RevocationScan<Owner>,
+): Promise<RevocationResult<Owner>> {
+  const result = { hasRevoked: false, isComplete: true, failed: new Set<Owner>() };
+  const pending: { readonly job: string; readonly credential: Credential; readonly owners: readonly Owner[] }[] = [];
+  const jobs: string[] = [];
+  const errorsByJob = new Map<string, unknown>();
+  const flush = async (): Promise<void> => {
+    // Each source has its own transactions, so a tenant that disables a mount causes no conflict for another.
+    for (const [job, items] of Map.groupBy(pending.splice(0), (item) => item.job)) {
+      const errors = await tryRecordInBatches(host, items, {
+        restoredIndex,
+        build: async (part) => ({
+          facts: await buildRevocations(
+            host,
+            call,
+            part.map(({ credential }) => credential),
+          ),
+        }),
+      });
+      result.hasRevoked ||= errors.size < items.length;
+      for (const error of errors.values()) errorsByJob.set(job, error);
+      for (const owner of [...errors.keys()].flatMap(({ owners }) => owners)) result.failed.add(owner);
+    }
+  };
+  for await (const { scope, path, credentials } of scanCredentialSources(host, call, rootScope)) {
+    const job = `the revocation of ${kind} credentials in ${scope.path}${path}`;
+    jobs.push(job);
+    try {
+      for await (const credential of credentials) {
+        const owners = match(credential);
+        if (owners.length === 0 || (credential.kind === 'lease' && credential.lease.isRevoking)) continue;
+        if (pending.push({ job, credential, owners }) === recordsPerBatchMax) await flush();
+      }
+    } catch (error) {
+      if (isClusterFailure(error)) throw error;
+      // A namespace that was deleted during the scan has no credentials.
+      if (findScope(host, scope.id) === undefined) continue;
+      result.isComplete = false;
+      errorsByJob.set(job, error);
+    }
+  }
+  await flush();
+  for (const job of jobs)
+    if (errorsByJob.has(job)) host.jobFailures.add(job, errorsByJob.get(job));
+    else host.jobFailures.clear(job);
+  return result;
+}

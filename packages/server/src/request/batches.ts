@@ -1,0 +1,113 @@
+// Bounds the transactions of background jobs by bytes. A count is not enough, because clients choose the sizes of records.
+import { setImmediate } from 'node:timers/promises';
+import { LockstepError } from '@lockstep/contract/errors';
+import { encodeTransaction, type Transaction } from '../apply/transaction.ts';
+import { backgroundBatchBytesMax, requestDeadlineMs } from '../limits.ts';
+import { isClusterFailure, isConflict } from '../telemetry/job-failures.ts';
+import type { LogWriter } from './host-interfaces.ts';
+
+export type BatchWriter = Pick<LogWriter, 'record' | 'restoredIndex'>;
+
+type Batch = Pick<Transaction, 'facts'> & Partial<Pick<Transaction, 'expects'>>;
+
+export interface BatchContext {
+  /** The restore on whose state the job is based. The default is the current one. */
+  readonly restoredIndex?: number;
+  readonly decidedMs?: number;
+  /** Milliseconds on the monotonic clock. By default, each transaction has `requestDeadlineMs`. */
+  readonly deadline?: number;
+}
+
+interface BatchOptions<T> extends BatchContext {
+  /** Must change nothing, because it may run several times for an item. */
+  readonly build: (items: readonly T[]) => Batch | Promise<Batch>;
+  readonly countMax?: number;
+  readonly bytesMax?: number;
+}
+
+/**
+ * Records independent items in order. It halves a batch that is too large or fails, until the cause is one item. A
+ * conflict fails all items of its batch.
+ *
+ * @returns The errors of the items that were not recorded.
+ * @throws An error for which `isClusterFailure` is true.
+ */
+export async function tryRecordInBatches<T>(
+  host: BatchWriter,
+  items: readonly T[],
+  options: BatchOptions<T>,
+): Promise<ReadonlyMap<T, unknown>> {
+  const { build, countMax = items.length, bytesMax = backgroundBatchBytesMax } = options;
+  const context = { restoredIndex: host.restoredIndex, ...options };
+  const errors = new Map<T, unknown>();
+  const record = async (part: readonly T[]): Promise<void> => {
+    try {
+      const batch = await build(part);
+      if (part.length === 1 || measureBatch(batch) <= bytesMax) return await recordBatch(host, batch, context);
+    } catch (error) {
+      if (isClusterFailure(error)) throw error;
+      if (part.length === 1 || isConflict(error)) {
+        for (const item of part) errors.set(item, error);
+        return;
+      }
+    }
+    await setImmediate();
+    const half = Math.ceil(part.length / 2);
+    await record(part.slice(0, half));
+    await record(part.slice(half));
+  };
+  for (let at = 0; at < items.length; at += countMax) await record(items.slice(at, at + countMax));
+  return errors;
+}
+
+/** Like {@link tryRecordInBatches}, but throws the first item's error after it has tried all items. */
+export async function recordInBatches<T>(
+  host: BatchWriter,
+  items: readonly T[],
+  options: BatchOptions<T>,
+): Promise<void> {
+  const errors = await tryRecordInBatches(host, items, options);
+  if (errors.size > 0) throw errors.values().next().value;
+}
+
+/** Builds the batch for the next page of a scan. It halves the page's `limit` until the batch is small enough. */
+export async function fitBatch<B extends Batch>(limit: number, build: (limit: number) => Promise<B>): Promise<B> {
+  const batch = await build(limit);
+  if (limit === 1 || measureBatch(batch) <= backgroundBatchBytesMax) return batch;
+  return await fitBatch(Math.ceil(limit / 2), build);
+}
+
+/**
+ * Records one batch. Unlike `recordFacts`, it distinguishes a failure of the batch from one of the cluster.
+ *
+ * @throws {LockstepError} `contended` on a conflict, and `too-large` or `internal` if the batch cannot be applied.
+ */
+export async function recordBatch(
+  host: BatchWriter,
+  { facts, expects = [] }: Batch,
+  context: BatchContext,
+): Promise<void> {
+  if (facts.length === 0) return;
+  const {
+    restoredIndex = host.restoredIndex,
+    decidedMs = 0,
+    deadline = performance.now() + requestDeadlineMs,
+  } = context;
+  const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex, decidedMs });
+  const outcome = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
+  if (outcome.kind === 'applied') return;
+  if (outcome.kind === 'unknown')
+    throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
+  if (outcome.kind === 'failed')
+    throw new LockstepError('internal', 'a change could not be applied', { cause: outcome.cause });
+  if (outcome.kind === 'conflict' && outcome.expect.kind === 'restored')
+    throw new LockstepError('unavailable', 'a restore or a rewind has replaced the state; try again');
+  throw new LockstepError('contended', 'a concurrent request conflicted with this one; try again');
+}
+
+/** Returns an upper bound of the size of a batch's transaction, in bytes. */
+export function measureBatch({ facts, expects = [] }: Batch): number {
+  const largest = Number.MAX_SAFE_INTEGER;
+  return encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex: largest, decidedMs: largest })
+    .length;
+}
