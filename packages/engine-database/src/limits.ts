@@ -30,6 +30,8 @@ export const statementTimeoutMs = 30_000;
 export const connectTimeoutMs = 10_000;
 /** Maximum size of a database response, enough for a list of 100,000 usernames. */
 export const databaseResponseBytesMax: number = 8 * 1024 * 1024;
+/** Maximum rows times columns in the response to one SQL query. */
+export const valuesPerResultMax = 250_000;
 /** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
 /** Upper bound of `max_open_connections`. */

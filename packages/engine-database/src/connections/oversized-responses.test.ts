@@ -83,7 +83,7 @@ test.each(Object.entries(scripts))('disconnects from %s', async (_, script) => {
 test('truncates a long server error', async () => {
   const error = postgresMessage('E', Buffer.concat([Buffer.from('SERROR\0C42601\0M'), filler, Buffer.from('\0\0')]));
   const message = await getVerifyError({ kind: postgresql, responses: [postgresReady, error], chunk: Buffer.alloc(0) });
-  expect(message).toMatch(/returned an error: x{1000} \(SQLSTATE 42601\)$/);
+  expect(message).toMatch(/returned an error: x{989}\[truncated\] \(SQLSTATE 42601\)$/);
 });
 
 async function getVerifyError({ kind, ...script }: ServerScript): Promise<string> {

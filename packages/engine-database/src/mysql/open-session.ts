@@ -1,5 +1,7 @@
+import type { Socket } from 'node:net';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { PooledConnection } from '../connections/connection-pool.ts';
+import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { connectTimeoutMs, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
@@ -60,8 +62,11 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
       // Without TLS, MySQL 8's default authentication needs the server's RSA public key, so allow fetching it, as Go's
       // driver does. This adds little risk: a connection without TLS already exposes every password that Lockstep sets.
       allowPublicKeyRetrieval: true,
+      // The driver would compile and cache a parser for each list of columns that a server sends.
+      disableEval: true,
     });
     const connection = await untilAborted(connecting, signal);
+    const limit = limitResults(Reflect.get(connection, 'connection'), socket);
     let isReusable = true;
     const markBroken = (): void => {
       isReusable = false;
@@ -77,6 +82,7 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
     const session: MysqlSession = {
       query: async (text, values = []) => {
         if (changesSession.test(text)) isReusable = false;
+        limit.reset();
         const [rows] = await connection.query(text, [...values]);
         return Array.isArray(rows) ? rows.flatMap((row) => (isRow(row) ? [row] : [])) : [];
       },
@@ -93,6 +99,21 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
     stream.destroy();
     throw error;
   }
+}
+
+/** The internals of the driver's connection. It calls `handlePacket` without a packet to start a command. */
+interface PacketHandler {
+  readonly _command?: { readonly _fieldCount?: unknown } | null;
+  handlePacket: (packet?: unknown) => void;
+}
+
+function limitResults(connection: PacketHandler, socket: Socket): ResultSizeLimit {
+  const limit = new ResultSizeLimit(socket);
+  const handlePacket = connection.handlePacket.bind(connection);
+  connection.handlePacket = (packet) => {
+    if (packet === undefined || limit.admit(Number(connection._command?._fieldCount ?? 0))) handlePacket(packet);
+  };
+  return limit;
 }
 
 /** Matches statements that may change session state. A connection that ran one is not reused. */

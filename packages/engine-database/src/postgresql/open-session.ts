@@ -1,9 +1,10 @@
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { Client, type QueryResult } from 'pg';
+import { Client, type QueryResult, types } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { type PooledConnection } from '../connections/connection-pool.ts';
+import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { enforceAuthenticationPolicy } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
@@ -80,7 +81,9 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
     sslnegotiation: 'postgres',
     enableChannelBinding: isEncrypted && address.authentication.channelBinding !== 'disable',
     stream: () => stream,
+    types: { getTypeParser: (oid: number) => (parsedTypeOids.has(oid) ? types.getTypeParser(oid) : String) },
   });
+  const limit = limitResults(client, socket);
   // Replace the startup parameters. `pg` supports only a few, and takes defaults from PGOPTIONS and similar variables.
   Object.assign(client, { getStartupConf: () => ({ ...settings, user, database }) });
   const authentication = enforceAuthenticationPolicy(client.connection, address.authentication, isEncrypted);
@@ -94,6 +97,7 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   await untilAborted(client.query(enableStandardStringsSql), signal);
   return {
     query: async (text, values) => {
+      limit.reset();
       const result = await (values.length === 0 ? client.query(text) : client.query(text, [...values]));
       // Despite its declared type, the result of multiple statements is an array.
       return [result].flat().at(-1) ?? result;
@@ -105,6 +109,22 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
     },
     destroy: () => void stream.destroy(),
   };
+}
+
+/** `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time. */
+const parsedTypeOids: ReadonlySet<number> = new Set([16, 23, 1009]);
+
+function limitResults({ connection }: Client, socket: Socket): ResultSizeLimit {
+  const limit = new ResultSizeLimit(socket);
+  const emit = connection.emit.bind(connection);
+  let columns = 0;
+  connection.emit = (event: string | symbol, message?: { readonly fieldCount?: number }): boolean => {
+    if (event === 'rowDescription') columns = message?.fieldCount ?? 0;
+    // Dropping `readyForQuery` too keeps a partial result from succeeding.
+    const isCounted = ['rowDescription', 'dataRow', 'commandComplete', 'readyForQuery'].includes(String(event));
+    return (!isCounted || limit.admit(columns)) && emit(event, message);
+  };
+  return limit;
 }
 
 async function openStream(

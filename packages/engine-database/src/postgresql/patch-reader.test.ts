@@ -8,3 +8,12 @@ test.each(['E', 'N'])('rejects an unterminated %s message instead of hanging', (
   const bytes = Buffer.concat([Buffer.from(type), Buffer.from([0, 0, 0, 5]), Buffer.from('S')]);
   expect(() => stream.emit('data', bytes)).toThrow('unterminated message');
 });
+
+test.each([
+  ['has a negative length', '440000000a7ffffffffffc'],
+  ['extends into the next message', '440000000a0001000000054900000004'],
+])('rejects a value that %s', (_name, hex) => {
+  const stream = new EventEmitter();
+  patchPgBufferReader().parse(stream);
+  expect(() => stream.emit('data', Buffer.from(hex, 'hex'))).toThrow('unterminated message');
+});
