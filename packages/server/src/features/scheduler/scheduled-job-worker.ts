@@ -29,6 +29,7 @@ import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { type DueJob, getJobRunTime, listDueJobs } from '@lockstep/storage/schedule-index';
+import { isClusterFailure } from '../../telemetry/job-failures.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import type { Host } from '../../request/host.ts';
 import { findScope } from '../../request/scope.ts';
@@ -139,7 +140,14 @@ export class ScheduledJobWorker {
       });
       if (from === '') this.#wasQueueFull = false;
       const leasesByMount = new Map<string, DueJob[]>();
-      for (const due of keys) if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
+      for (const due of keys) {
+        try {
+          if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
+        } catch (error) {
+          if (isClusterFailure(error)) throw error;
+          this.#host.jobFailures.add(`the scheduling of a job of the mount with the ID ${due.mount}`, error);
+        }
+      }
       for (const [mount, leases] of leasesByMount)
         this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#host, mount) }, leases, (batch) =>
           this.#runLeaseBatch(batch, now),
