@@ -4,12 +4,26 @@ import { type AddressInfo, createServer } from 'node:net';
 import { inspect } from 'node:util';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, onTestFinished, test } from 'vitest';
+import { withLdapConnection } from './directory.ts';
 import { ldap } from './engine.ts';
+import { ldapConfigCodec } from './facts.generated.ts';
+import { groupsPerUserMax } from './limits.ts';
 
 const encode = (tag: string, content: string): string =>
   `${tag}84${(content.length / 2).toString(16).padStart(8, '0')}${content}`;
 /** Encodes a SearchResultReference (RFC 4511, section 4.5.3) for the first request. */
 const encodeReference = (content: string): string => encode('30', `020102${encode('73', content)}`);
+
+/** Starts a server that sends `response`, given in hex, after the first request. Returns its URL. */
+async function serve(response: string): Promise<string> {
+  const server = createServer((socket) => {
+    socket.on('error', () => socket.destroy());
+    socket.once('data', () => socket.end(response, 'hex'));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `ldap://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
 
 test.each([
   ['a message of 1 GiB', '308440000000', 'a message exceeds'],
@@ -18,16 +32,21 @@ test.each([
   ['an element that exceeds its message', encodeReference('0405'), 'too many elements'],
   ['a negative length', encodeReference('0484fffffffa'), 'invalid length'],
 ])('a login fails if the server sends %s', async (_name, response, reason) => {
-  const server = createServer((socket) => {
-    socket.on('error', () => socket.destroy());
-    socket.once('data', () => socket.end(response, 'hex'));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
   const mount = tryEngine(ldap, { random: randomBytes });
-  const url = `ldap://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = await serve(response);
   await mount.request('write', 'config', { url, userdn: 'dc=test' });
   const failure = await mount.logIn('login/ann', { password: 'pw' }).catch((error: unknown) => error);
   expect(failure).toHaveProperty('code', 'unavailable');
   expect(inspect(failure)).toContain(reason);
+});
+
+test('accepts the largest number of groups', async () => {
+  const attribute = encode('30', `0402636e${encode('31', '040161')}`);
+  const entry = encode('30', `020102${encode('64', `040161${encode('30', attribute)}`)}`);
+  const done = encode('30', `020102${encode('65', '0a010004000400')}`);
+  const url = await serve(entry.repeat(groupsPerUserMax) + done);
+  const call = tryEngine(ldap, { random: randomBytes }).call();
+  const config = { ...ldapConfigCodec.initial, urls: [url] };
+  const { searchEntries } = await withLdapConnection(call, config, (directory) => directory.search('dc=test'));
+  expect(searchEntries).toHaveLength(groupsPerUserMax);
 });
