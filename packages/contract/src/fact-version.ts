@@ -11,6 +11,9 @@ export const newestFactVersion = 9;
 /** The fact version that introduced services and enrolled hosts. */
 export const serviceFactVersion = 8;
 
+/** The fact version that introduced owner records. */
+export const serviceOwnerFactVersion = 9;
+
 /** The oldest fact version that this build reads. A node refuses a state or a saved snapshot below it. */
 export const oldestFactVersion = 5;
 

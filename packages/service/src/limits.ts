@@ -12,6 +12,10 @@ export const pathLengthMax = 256;
 export const variableNameLengthMax = 100;
 /** Maximum peers of a service. */
 export const peersMax = 256;
+/** Maximum entries of an owner record's `runs_on`. Each write and check of a service compares its place with all. */
+export const ownerPlacesMax = 256;
+/** Maximum size of those entries in JSON, which bounds the time to parse them. */
+export const ownerPlacesBytesMax: number = 32 * 1024;
 /** Maximum services of a host group, which is the size of `allowed_workloads` in a SPIFFE role. */
 export const servicesPerHostGroupMax = 256;
 /** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */

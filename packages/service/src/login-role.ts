@@ -3,15 +3,10 @@ import type { ServicePlace } from '@lockstep/contract/service-reports';
 import type { DerivedObject } from './derived-object.ts';
 import { findMountType, type ServiceEnvironment } from './environment.ts';
 import { tokenMaxTtlSeconds, tokenTtlSeconds } from './limits.ts';
-import { getServiceIdPath, getServicePolicyName, getServiceRoleName, loginAudience, spiffeAuthMount } from './names.ts';
+import { getServiceIdPath, getServicePolicyName, getServiceRoleName, loginAudience } from './names.ts';
 import type { ParsedService } from './parse-definition.ts';
+import { getLoginMount } from './places.ts';
 import { ServiceError } from './service-error.ts';
-
-/** Returns the path of the auth method at which a service logs in, such as `auth/jwt/`. */
-export function getLoginMount(place: ServicePlace): string {
-  if ('hosts' in place) return spiffeAuthMount;
-  return `auth/${place.mount ?? ('kubernetes' in place ? 'kubernetes' : 'jwt')}/`;
-}
 
 /**
  * Returns the role with which a service logs in.

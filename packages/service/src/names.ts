@@ -1,6 +1,6 @@
 // The fixed names of the mounts that services use, and of the objects that derive from them.
 import { fieldError } from '@lockstep/contract/errors';
-import { nameLengthMax } from './limits.ts';
+import { nameLengthMax, pathLengthMax } from './limits.ts';
 
 export const spiffeMount = 'spiffe/';
 export const spiffeAuthMount = 'auth/spiffe/';
@@ -22,6 +22,8 @@ export const getHostGroupRoleName = (group: string): string => `hosts-${group}`;
 
 export const getServicePath = (service: string): string => `sys/services/${service}`;
 
+export const getOwnerRecordPath = (owner: string): string => `sys/service-owners/${owner}`;
+
 /** Returns the path of a service's SPIFFE ID. */
 export const getServiceIdPath = (service: string): string => `/service/${service}`;
 
@@ -39,3 +41,9 @@ export function requireName(field: string, name: string): string {
   if (!namePattern.test(name)) throw fieldError(field, `must be ${nameRule}`);
   return name;
 }
+
+/** Has no character with a meaning in a policy's path, in HCL or in a URL. */
+export const pathPattern: RegExp = new RegExp(`^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$))[\\w.@=:~-]+(/[\\w.@=:~-]+)*$`);
+
+/** Describes {@link pathPattern}. */
+export const pathRule: string = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;

@@ -5,9 +5,10 @@ import { untrustedCertificatesMax } from '@lockstep/agent/workload/limits';
 import type { CertificateRequest, FileSource, FileSpec } from '@lockstep/agent/files/file-spec';
 import { isReservedVariable } from '@lockstep/agent/format/reserved-variables';
 import { variableNamePattern } from '@lockstep/agent/format/variables';
-import type { ServiceDefinition, ServiceFile, ServicePlace } from '@lockstep/contract/service-reports';
-import { definitionBytesMax, entriesMax, pathLengthMax, peersMax, variableNameLengthMax } from './limits.ts';
-import { namePattern, nameRule } from './names.ts';
+import type { ServiceDefinition, ServiceFile } from '@lockstep/contract/service-reports';
+import { definitionBytesMax, entriesMax, peersMax, variableNameLengthMax } from './limits.ts';
+import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';
+import { parsePlace } from './places.ts';
 import { type KeyPath, ServiceError } from './service-error.ts';
 
 /** A valid definition. */
@@ -29,11 +30,7 @@ export interface DeclaredSource {
   readonly field: string | undefined;
 }
 
-/** Has no character with a meaning in a policy's path, in HCL or in a URL. */
-const pathPattern = new RegExp(`^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$))[\\w.@=:~-]+(/[\\w.@=:~-]+)*$`);
-const pathRule = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;
 const dnsNamePattern = /^(?=.{1,253}$)(\*\.)?([a-z\d_]([\w-]*[a-z\d_])?\.)*(?!\d+$)[a-z\d]([\w-]*[a-z\d])?$/i;
-const places = ['hosts', 'kubernetes', 'github', 'gitlab'] as const;
 
 /** The settings of a service's file. A definition cannot name a file on the host. */
 export const serviceFileKeys: readonly string[] = fileKeys.filter((key) => key !== 'template_file');
@@ -89,33 +86,6 @@ const sortEntries = (mapping: Setting): ReturnType<Setting['asEntries']> =>
 function listEntries(mapping: Setting): ReturnType<Setting['asEntries']> {
   const entries = mapping.optional === undefined ? [] : sortEntries(mapping);
   return entries.length <= entriesMax ? entries : mapping.fail(`must have at most ${entriesMax} entries`);
-}
-
-function parsePlace(place: Setting): ServicePlace {
-  const [kind, ...others] = places.filter((key) => place.get(key).optional !== undefined);
-  place.allowKeys([...places, 'mount']);
-  if (kind === undefined || others.length > 0) return place.fail(`must have exactly one of ${places.join(', ')}`);
-  const [value, given] = [place.get(kind), place.get('mount').optional];
-  if (kind === 'hosts') {
-    given?.fail('cannot be combined with hosts');
-    return { hosts: value.asText(namePattern, `the name of a host group: ${nameRule}`) };
-  }
-  const mount =
-    given === undefined ? {} : { mount: given.asText(pathPattern, `the path of an auth method: ${pathRule}`) };
-  if (kind === 'kubernetes') {
-    const rule = 'a service account as NAMESPACE/NAME, without a wildcard';
-    return { kubernetes: value.asText(/^[a-z\d][a-z\d-]{0,62}\/[a-z\d][a-z\d.-]{0,252}$/, rule), ...mount };
-  }
-  const repository = {
-    repository: value
-      .allowKeys(['repository', 'branch'])
-      .get('repository')
-      .asText(/^(?=.{1,255}$)[\w.-]+(\/[\w.-]+)+$/, 'a path such as acme/shop, without a wildcard'),
-    branch: value
-      .get('branch')
-      .asText(/^(?!refs\/)[\w.+@/-]{1,255}$/, 'the name of one branch, without a wildcard or refs/'),
-  };
-  return kind === 'github' ? { github: repository, ...mount } : { gitlab: repository, ...mount };
 }
 
 function parseVariable(name: string, setting: Setting): DeclaredSource {

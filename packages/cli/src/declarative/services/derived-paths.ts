@@ -1,5 +1,5 @@
 // Keeps a cluster file from declaring a policy or role that belongs to a service or host group.
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import {
   appRoleMount,
   getHostGroupRoleName,

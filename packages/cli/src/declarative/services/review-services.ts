@@ -6,7 +6,7 @@ import {
   servicesPerHostGroupMax,
   servicesPerNamespaceMax,
 } from '@lockstep/service/limits';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { summarizeFailure } from '../../access/impact.ts';

@@ -3,6 +3,7 @@ import { defineEngine, type Engine, type FactApplyContext } from '@lockstep/cont
 import type { WritableState } from '@lockstep/contract/state';
 import {
   hostGroupCodec,
+  ownerRecordCodec,
   type ServiceFact,
   serviceFacts,
   serviceRecordCodec,
@@ -10,7 +11,11 @@ import {
   tokenScanCodec,
 } from './facts.generated.ts';
 import {
+  findOwnerRecordByGroup,
   hostGroupPrefix,
+  ownerByGroupPrefix,
+  ownerPrefix,
+  readOwnerRecord,
   readTokenScan,
   revocationPrefix,
   scanPrefix,
@@ -43,6 +48,12 @@ function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: F
       return state.put(hostGroupPrefix + fact.name, hostGroupCodec.encode(fact));
     case 'hostGroupDeleted':
       return state.delete(hostGroupPrefix + fact.name);
+    case 'ownerWritten':
+      deleteOwner(state, fact.name);
+      state.put(ownerByGroupPrefix + fact.groupId, Buffer.from(fact.name));
+      return state.put(ownerPrefix + fact.name, ownerRecordCodec.encode(fact));
+    case 'ownerDeleted':
+      return deleteOwner(state, fact.name);
     case 'serviceTokensRevoked': {
       state.put(revocationPrefix + fact.name, tokenRevocationCodec.encode({ revokedMs: timeMs }));
       state.wake(revocationPrefix + fact.name, timeMs + revocationLifetimeMs);
@@ -70,6 +81,13 @@ function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: F
 function remove(state: WritableState, key: string): void {
   state.delete(key);
   state.wake(key, undefined);
+}
+
+function deleteOwner(state: WritableState, name: string): void {
+  const groupId = readOwnerRecord(state, name)?.groupId;
+  if (groupId === undefined) return;
+  if (findOwnerRecordByGroup(state, groupId)?.name === name) state.delete(ownerByGroupPrefix + groupId);
+  state.delete(ownerPrefix + name);
 }
 
 function setService(state: WritableState, name: string, record: Uint8Array | undefined): void {

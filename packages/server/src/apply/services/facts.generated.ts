@@ -114,6 +114,28 @@ export const revocationExpiredCodec: wire.MessageCodec<RevocationExpired> = wire
   name: wire.text(1),
 });
 
+/** Limits the services of an identity group. Used both in the log and in the state. Requires fact version 9. */
+export interface OwnerRecord {
+  /** The group's name when the record was written, in lower case. */
+  readonly name: string;
+  /** The group's ID at that time. */
+  readonly groupId: string;
+  /** The allowed places, as a list of `ServicePlace` in JSON. A value may end with a wildcard. */
+  readonly placesJson: string;
+}
+export const ownerRecordCodec: wire.MessageCodec<OwnerRecord> = wire.message({
+  name: wire.text(1),
+  groupId: wire.text(2),
+  placesJson: wire.text(3),
+});
+
+export interface OwnerDeleted {
+  readonly name: string;
+}
+export const ownerDeletedCodec: wire.MessageCodec<OwnerDeleted> = wire.message({
+  name: wire.text(1),
+});
+
 export type ServiceFact =
   | ({ readonly type: 'serviceWritten' } & ServiceRecord)
   | ({ readonly type: 'serviceDeleted' } & ServiceDeleted)
@@ -121,7 +143,9 @@ export type ServiceFact =
   | ({ readonly type: 'hostGroupDeleted' } & HostGroupDeleted)
   | ({ readonly type: 'serviceTokensRevoked' } & ServiceTokensRevoked)
   | ({ readonly type: 'tokenScanAdvanced' } & TokenScanAdvanced)
-  | ({ readonly type: 'revocationExpired' } & RevocationExpired);
+  | ({ readonly type: 'revocationExpired' } & RevocationExpired)
+  | ({ readonly type: 'ownerWritten' } & OwnerRecord)
+  | ({ readonly type: 'ownerDeleted' } & OwnerDeleted);
 export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   serviceWritten: [1, serviceRecordCodec],
   serviceDeleted: [2, serviceDeletedCodec],
@@ -130,6 +154,8 @@ export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   serviceTokensRevoked: [5, serviceTokensRevokedCodec],
   tokenScanAdvanced: [6, tokenScanAdvancedCodec],
   revocationExpired: [7, revocationExpiredCodec],
+  ownerWritten: [8, ownerRecordCodec],
+  ownerDeleted: [9, ownerDeletedCodec],
 });
 
 /** The state that ServiceTokensRevoked leaves for a service. */

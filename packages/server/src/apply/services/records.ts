@@ -4,6 +4,8 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type HostGroup,
   hostGroupCodec,
+  type OwnerRecord,
+  ownerRecordCodec,
   type ServiceRecord,
   serviceRecordCodec,
   type TokenScan,
@@ -16,6 +18,9 @@ type Reader = Pick<ReadableState, 'get'>;
 export const servicePrefix = 'service/';
 export const serviceCountKey = 'service-count';
 export const hostGroupPrefix = 'group/';
+export const ownerPrefix = 'owner/';
+/** Prefix of the index that maps a group's ID to the name of its latest owner record. */
+export const ownerByGroupPrefix = 'owner-by-group/';
 /** Prefix of the revocations, by service. Each key also names the timer that removes it. */
 export const revocationPrefix = 'revoked/';
 /** Prefix of the token scans, by auth mount. Each key also names the timer that continues it. */
@@ -23,6 +28,7 @@ export const scanPrefix = 'scan/';
 
 const decodeService = memoizeParser(serviceRecordCodec.decode);
 const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
+const decodeOwner = memoizeParser(ownerRecordCodec.decode);
 const decodeRevocation = memoizeParser(tokenRevocationCodec.decode);
 
 export function readServiceRecord(state: Reader, name: string): ServiceRecord | undefined {
@@ -33,6 +39,16 @@ export function readServiceRecord(state: Reader, name: string): ServiceRecord | 
 export function readHostGroup(state: Reader, name: string): HostGroup | undefined {
   const stored = state.get(hostGroupPrefix + name);
   return stored === undefined ? undefined : decodeHostGroup(stored);
+}
+
+export function readOwnerRecord(state: Reader, name: string): OwnerRecord | undefined {
+  const stored = state.get(ownerPrefix + name.toLowerCase());
+  return stored === undefined ? undefined : decodeOwner(stored);
+}
+
+export function findOwnerRecordByGroup(state: Reader, groupId: string): OwnerRecord | undefined {
+  const name = state.get(ownerByGroupPrefix + groupId);
+  return name === undefined ? undefined : readOwnerRecord(state, Buffer.from(name).toString());
 }
 
 export function readTokenScan(state: Reader, loginMount: string): TokenScan | undefined {

@@ -8,15 +8,18 @@ import { rootPolicyName } from '@lockstep/policy/built-in';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { findNeedObstacle } from '@lockstep/service/allows-need';
-import { getServicePath } from '@lockstep/service/names';
+import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
+import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
+import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
 import type { Permissions, PermissionSource } from '../../request/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
 import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+import { allowsPlace, findOwnerRecord, listOwnerRecords } from './owner-records.ts';
 
 /** Reports whether a caller is in a group of the namespace, directly or through other groups. */
 export function isMemberOf(
@@ -36,6 +39,30 @@ export function requireMembership(host: TokenVerifier, call: Call, service: stri
     return;
   const rule = `is the group "${owner}", and you are not a member, or it does not exist; ask a member, or use a token with sudo on ${getServicePath(service)}`;
   throw new ServiceError(service, ['owner'], rule, 'denied');
+}
+
+/** @throws {ServiceError} `denied` unless the place lies within the owner records that apply to the write. */
+export function requireAllowedPlace(host: Authorizer, call: Call, { name, definition }: ParsedService): void {
+  const scope = getCallScope(call);
+  const { owner, runs_on: place } = definition;
+  const refuse = (record: OwnerRecord): never => {
+    const rule = `is not among the places of ${getOwnerRecordPath(record.name)}; ask an administrator to add it`;
+    throw new ServiceError(name, ['runs_on'], rule, 'denied');
+  };
+  const mayManage = (group: string): boolean => {
+    const acl = findGroupAcl(host, scope, group);
+    const capabilities = typeof acl === 'string' ? [] : acl.capabilities(getServicePath(name));
+    return capabilities.includes('create') || capabilities.includes('update');
+  };
+  const records = listOwnerRecords(host, scope, owner);
+  for (const record of records) if (!allowsPlace(record, place)) refuse(record);
+  if (call.caller?.hasSudo === true || (records.length > 0 && mayManage(owner))) return;
+  // A member must not evade her team's record, or take its service's name and SPIFFE ID, by naming another owner.
+  const groups = requirePermissions(host, call).grants.find((one) => one.scope.id === scope.id)?.identity?.groups ?? [];
+  const limited = groups.filter((group) => findOwnerRecord(host, scope, group) !== undefined);
+  const managing = limited.filter((group) => mayManage(group.name));
+  const own = (managing.length > 0 ? managing : limited).flatMap((group) => findOwnerRecord(host, scope, group) ?? []);
+  if (own[0] !== undefined && !own.some((record) => allowsPlace(record, place))) refuse(own[0]);
 }
 
 /** @throws {ServiceError} `denied` unless the caller has each need. */

@@ -10,6 +10,7 @@ import { type ServiceFact, serviceFacts } from '../../apply/services/facts.gener
 import { servicePrefix } from '../../apply/services/records.ts';
 import type { Host } from '../../request/host.ts';
 import { getCallScope } from '../../request/scope.ts';
+import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
 import { runRevocationTimer } from './revoke-tokens.ts';
 import { deleteService, writeService } from './write-service.ts';
@@ -38,7 +39,7 @@ export function createServiceRoutes(host: Host, diagnosisRoutes: readonly Route<
     kind: serviceEngine.kind,
     description: serviceEngine.description,
     facts: serviceFacts,
-    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...diagnosisRoutes],
+    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...createOwnerRoutes(host), ...diagnosisRoutes],
     due: (call, key) => runRevocationTimer(host, call, key),
     timers: [{ prefix: '', class: 'exempt' }],
     apply: () => {

@@ -8,7 +8,7 @@ import type { ServiceDryRun } from '@lockstep/contract/service-reports';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { listNeeds } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
@@ -20,7 +20,7 @@ import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
-import { listOwnerViolations, requireCallerHasNeeds, requireMembership } from './ownership.ts';
+import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, type StoredService, toStoredService } from './read-services.ts';
 
 /**
@@ -94,6 +94,7 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   const needs = listNeeds(service, createMountFinder(host, scope));
   const [violation] = listOwnerViolations(host, scope, { name, owner: definition.owner, needs });
   if (violation !== undefined) throw violation;
+  requireAllowedPlace(host, call, service);
   requireCallerHasNeeds(host, call, name, needs);
   for (const need of needs) {
     const rule = need.kind === 'certificate' ? findNameViolation(host, scope, need) : undefined;

@@ -10,7 +10,7 @@ import { requireSigningIssuers } from '@lockstep/engine-spiffe/mint';
 import { findConfig } from '@lockstep/engine-spiffe/records';
 import type { Acl } from '@lockstep/policy/acl';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { getServicePath, getServiceRoleName, spiffeAuthMount, spiffeMount } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { resolvePermissions } from '../../../request/authenticate.ts';

@@ -3,7 +3,7 @@ import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
 import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { openMount, type ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';

@@ -5,7 +5,7 @@ import type { Call } from '@lockstep/contract/engine';
 import type { ServiceCheckStep, ServiceDenial } from '@lockstep/contract/service-reports';
 import type { Consensus } from '@lockstep/core/port';
 import { formatAge } from '@lockstep/service/format-age';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { memberDiagnosticsTimeoutMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
 import { resolveKvPath } from '../../../request/kv-path.ts';

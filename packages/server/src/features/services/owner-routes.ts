@@ -1,0 +1,91 @@
+// The routes under `sys/service-owners`.
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion, serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
+import { batchField, bodyField, type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { ownerPlacesMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
+import { parseAllowedPlaces } from '@lockstep/service/places';
+import type { ServiceFact } from '../../apply/services/facts.generated.ts';
+import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { getCallScope } from '../../request/scope.ts';
+
+const route = createRouteFactory<ServiceFact>();
+const path = 'service-owners/:name';
+const name = textField({ description: 'Name of the identity group', required: true, max: 512 });
+
+const { itemFields: _itemFields, ...placesField } = batchField({
+  description: "The places in which the group's services may run. A value may end with *. An empty list allows none",
+  max: ownerPlacesMax,
+  item: {},
+});
+
+const writeFields = {
+  name,
+  runs_on: refuseNull(placesField),
+  body: bodyField({ description: 'The record. Any other key is an error' }),
+};
+
+export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Route<ServiceFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path,
+      summary: "Create or replace the record that limits where a group's services run",
+      fields: writeFields,
+      needsSudo: true,
+      exists: (call, fields) => readOwnerRecord(call.state, fields.name) !== undefined,
+      handle: (call, fields) => writeOwnerRecord(host, call, fields),
+    }),
+    route({
+      operation: 'delete',
+      path,
+      summary: 'Delete an owner record, which lifts its limits',
+      fields: { name },
+      needsSudo: true,
+      handle: (call, fields) => {
+        const record = readOwnerRecord(call.state, fields.name);
+        return { facts: record === undefined ? [] : [{ type: 'ownerDeleted', name: record.name }], reply: {} };
+      },
+    }),
+    route({
+      operation: 'read',
+      path,
+      summary: 'Read an owner record',
+      fields: { name },
+      handle: (call, fields) => {
+        const record = readOwnerRecord(call.state, fields.name);
+        if (record === undefined) throw new LockstepError('not-found', `owner record "${fields.name}" does not exist`);
+        return { reply: { data: { runs_on: JSON.parse(record.placesJson) } } };
+      },
+    }),
+    route({
+      operation: 'list',
+      path: 'service-owners',
+      summary: 'List the owner records',
+      fields: listPageFields,
+      handle: async (call, page) => ({
+        reply: { data: { keys: await listPage(call.state, ownerPrefix, page, servicesPerNamespaceMax) } },
+      }),
+    }),
+  ];
+}
+
+function writeOwnerRecord(
+  host: Pick<StateReader, 'state'>,
+  call: Call,
+  { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
+): Decision<ServiceFact> {
+  requireFactVersion(call, serviceOwnerFactVersion, 'an owner record');
+  if ('policies' in body)
+    throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
+  const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');
+  if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), 'is unknown; the only key is runs_on');
+  if (!('runs_on' in body)) throw fieldError('runs_on', 'is required; an empty list allows no place');
+  const placesJson = JSON.stringify(parseAllowedPlaces(places));
+  const group = findGroupByName(host.state(getCallScope(call).mounts.identity), owner);
+  if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
+  return { facts: [{ type: 'ownerWritten', name: owner.toLowerCase(), groupId: group.id, placesJson }], reply: {} };
+}
