@@ -19,7 +19,7 @@ import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/cano
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
-import { allowsPlace, findOwnerRecord, listOwnerRecords } from './owner-records.ts';
+import { allowsPlace, findOwnerRecord, listOwnerRecords } from '../../request/owner-records.ts';
 
 /** Reports whether a caller is in a group of the namespace, directly or through other groups. */
 export function isMemberOf(

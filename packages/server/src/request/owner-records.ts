@@ -4,10 +4,10 @@ import { findGroupByName, listDirectGroups } from '@lockstep/auth/identity/read-
 import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getLoginMount, isPlaceAllowed } from '@lockstep/service/places';
-import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
-import { findOwnerRecordByGroup, readOwnerRecord } from '../../apply/services/records.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
-import type { Scope } from '../../request/scope.ts';
+import type { OwnerRecord } from '../apply/services/facts.generated.ts';
+import { findOwnerRecordByGroup, readOwnerRecord } from '../apply/services/records.ts';
+import type { StateReader } from './host-interfaces.ts';
+import type { Scope } from './scope.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
