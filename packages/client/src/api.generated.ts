@@ -506,6 +506,8 @@ export interface ServicesService {
   readonly listServices: (request?: ListServicesRequest, options?: CallOptions) => Promise<Outcome<ListServicesResponse>>;
   /** Deletes a service with its policy and roles, and revokes its tokens. */
   readonly deleteService: (request: ServicesDeleteServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesDeleteServiceResponse>>;
+  /** Confirms a contained principal's changes to a service, and ends its suspension. */
+  readonly confirmService: (request: ServicesConfirmServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesConfirmServiceResponse>>;
   /** Tests all that a service needs, without creating a credential. */
   readonly checkService: (request: ServicesCheckServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesCheckServiceResponse>>;
   /** Reports where a service runs, what it received, and its recent denials. */
@@ -3031,6 +3033,8 @@ export interface GetContainmentStatusResponse {
   readonly evidence: JsonObject;
   readonly notes: readonly string[];
   readonly closed: JsonObject;
+  /** The services that cannot log in until someone confirms their place. */
+  readonly suspended_services: readonly string[];
 }
 
 /** Times are in RFC 3339 format. */
@@ -3675,6 +3679,16 @@ export interface ServicesDeleteServiceRequest {
 }
 
 export interface ServicesDeleteServiceResponse {
+  readonly warnings: readonly string[];
+}
+
+export interface ServicesConfirmServiceRequest {
+  readonly name: string;
+  /** The version that was reviewed. */
+  readonly version: number;
+}
+
+export interface ServicesConfirmServiceResponse {
   readonly warnings: readonly string[];
 }
 

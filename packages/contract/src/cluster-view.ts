@@ -44,6 +44,8 @@ export interface ClusterView {
   readonly getExternalKey: (reference: string) => ExternalKey;
   /** Reports whether a containment refuses one of the links. The server has already checked the caller's and a login's. */
   readonly isContained: (links: readonly Link[]) => boolean;
+  /** Returns the links that an SVID inherits from the service which has its ID. Any other ID has none. */
+  readonly listServiceLinks: (spiffeId: string) => readonly Link[];
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

@@ -18,7 +18,7 @@ export type ContainRequest = ContainmentSelector & {
   readonly dry_run?: boolean;
   /**
    * Spares the secret IDs, orphan tokens and certificates that the principal issued longer ago than this, and all that
-   * derives from them. `0s` spares all of them. By default, nothing is spared.
+   * derives from them, and the services that it placed by then. `0s` spares all of them. By default, nothing is spared.
    */
   readonly since?: string;
   readonly reason?: string;
@@ -89,7 +89,7 @@ export type RemainingItem = {
   readonly kind:
     | ('x509-svid' | 'jwt-svid' | 'certificate' | 'ssh-certificate' | 'identity-token' | 'aws-session' | 'id-token')
     | ('secret' | 'static-account' | 'key' | 'login')
-    | 'change';
+    | ('service' | 'change');
   readonly namespace: string;
   /** The API path. One that ends in `*` stands for many. */
   readonly path: string;
@@ -113,6 +113,8 @@ export type ContainmentEvidence = {
 };
 
 export type ContainmentLists = {
+  /** The services that cannot log in until someone confirms their place, each as `namespace` + name. `review` has them too. */
+  readonly suspended_services: readonly string[];
   readonly ending: CredentialList;
   readonly spared: CredentialList;
   readonly valid_elsewhere: RemainingList;
@@ -156,7 +158,7 @@ export type ContainmentStatus = ContainmentLists & {
 
 /** `POST sys/containment/dismiss`. An item with `valid_until` can be dismissed too, for example after a taint. */
 export type DismissRequest = ContainmentSelector & {
-  /** Up to 1,000 IDs or paths (`namespace` + `path`) of items, or `evidence`. An unknown one is an error. */
+  /** Up to 1,000 IDs or paths (`namespace` + `path`) of items, or `evidence`. An unknown one is an error, and so is a `service`. */
   readonly items: readonly string[];
   readonly reason?: string;
 };

@@ -14,19 +14,19 @@ const linksPerSeriesMax = 3;
 /** The JWT claim for the result of `ClusterView.signProvenance`. */
 export const provenanceClaim = 'lockstep_provenance';
 
-const kindCodes = { entity: 'e', login: 'l', token: 't', 'secret-id': 's', certificate: 'c' } as const;
+const kindCodes = { entity: 'e', login: 'l', token: 't', 'secret-id': 's', certificate: 'c', service: 'v' } as const;
 export type PrincipalKind = keyof typeof kindCodes;
 
 /**
- * Returns the `Link.principal` for a name. Every name except an entity's ID is hashed, because the peers of a workload
+ * Returns the `Link.principal` for a name. Every name except an entity's ID and a service's name is hashed, because the peers of a workload
  * can read the links of its SVID.
  */
 export function derivePrincipal(namespace: NamespaceId, kind: PrincipalKind, name: string): string {
-  const id = kind === 'entity' ? name : hash('sha256', name, 'base64url').slice(0, 16);
+  const id = kind === 'entity' || kind === 'service' ? name : hash('sha256', name, 'base64url').slice(0, 16);
   return `${encodeNamespaceId(namespace)}:${kindCodes[kind]}:${id}`;
 }
 
-/** Returns the namespace and the entity ID or hash of a principal, or undefined if it is of another kind. */
+/** Returns the namespace and the entity ID, service name or hash of a principal, or undefined if it is of another kind. */
 export function parsePrincipal(
   principal: string,
   kind: PrincipalKind,
@@ -47,6 +47,13 @@ export function createLink(principal: string, timeMs: number, series?: readonly 
 /** Appends links. Each replaces an earlier link to the same principal. */
 export function appendLinks(links: readonly Link[], added: readonly Link[]): readonly Link[] {
   return [...links.filter((link) => !added.some(({ principal }) => principal === link.principal)), ...added];
+}
+
+/** Prepends the links of a second origin. A principal can then have two links, because a block may spare only one of them. */
+export function prependLinks(added: readonly Link[], links: readonly Link[]): readonly Link[] {
+  const isNew = ({ principal, timeMs, isHandedOver }: Link): boolean =>
+    !links.some((link) => link.principal === principal && link.timeMs === timeMs && link.isHandedOver === isHandedOver);
+  return added.length === 0 ? links : [...added.filter(isNew), ...links];
 }
 
 /**

@@ -137,6 +137,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time' | 'getExternalKe
   findTrustBundle: () => Promise.resolve(undefined),
   signProvenance: () => undefined,
   isContained: () => false,
+  listServiceLinks: () => [],
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,

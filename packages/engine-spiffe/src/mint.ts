@@ -25,7 +25,7 @@ import { verifyCsr } from '@lockstep/x509/verify-csr';
 import {
   appendLinks,
   createLink,
-  derivePrincipal,
+  derivePrincipal, prependLinks,
   type ProvenanceBinding,
   provenanceClaim,
 } from '@lockstep/contract/provenance';
@@ -187,7 +187,7 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
   };
 }
 
-/** Signs the links of the caller and of the SPIFFE ID. Throws `denied` if that ID is contained. */
+/** Signs the links of the caller, the SPIFFE ID and its service. Throws `denied` if a containment refuses one. */
 function signProvenance(
   call: Call,
   terms: MintTerms,
@@ -196,7 +196,9 @@ function signProvenance(
 ): string | undefined {
   const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), terms.logTimeMs);
   if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
-  return call.cluster.signProvenance(appendLinks(terms.links, [own]), binding);
+  const placed = call.cluster.listServiceLinks(spiffeId);
+  if (call.cluster.isContained(placed)) throw new LockstepError('denied', `permission denied: the service of ${spiffeId} is suspended`);
+  return call.cluster.signProvenance(prependLinks(placed, appendLinks(terms.links, [own])), binding);
 }
 
 /** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */

@@ -27,6 +27,10 @@ export const servicesPerNamespaceMax = 5_000;
  * bytes and on words. Agents poll the secrets whose rules do not fit.
  */
 export const optionalHostRulesBytesMax: number = 256 * 1024;
+/** Maximum links of whoever places a service. Its credentials inherit them, and need the other half of their 40 links. */
+export const placeLinksMax = 20;
+/** Links that a service keeps of its latest authors. A containment lists an earlier author's write as an ordinary change. */
+export const authorLinksMax = 64;
 
 /** TTL of a service's tokens, and period of a host's. */
 export const tokenTtlSeconds = 3_600;

@@ -86,7 +86,7 @@ describe('routes that return a credential', () => {
       '(keys|import|config)/* (derive-key|encrypt|rewrap|verify)/: wrapping_key restore hash random cache-config',
     sys: 'health hosts leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down time/rewind (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|external-keys|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
     'sys/hosts': 'self groups/:/remove',
-    'sys/services': ': :/(check|status)',
+    'sys/services': ': :/(check|status|confirm)',
     'sys/cluster': 'members promote demote remove transfer leave upgrade join',
     'sys/storage/raft': 'autopilot/* bootstrap(/*)? compact configuration join snapshot-force',
     'sys/(generate-root|rekey|rotate)': 'attempt init verify config root',

@@ -25,6 +25,7 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(check(connect))
     .addCommand(status(connect))
     .addCommand(compare(connect))
+    .addCommand(confirm(connect))
     .addCommand(remove(connect));
 }
 
@@ -142,6 +143,22 @@ async function pairServices(
     { api: from, name },
     { api: to, name },
   ]);
+}
+
+function confirm(connect: SessionFactory): Command {
+  return command('confirm', "confirm a contained principal's changes to a service, and end its suspension", [
+    'lockstep service confirm shop-orders',
+  ])
+    .argument('<service>')
+    .option('--yes', 'do not ask')
+    .action(async (name: string, { yes }: { readonly yes?: boolean }, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const service = await readService(api.forLookup(), name);
+      terminal.printError(`${formatService(service)}\n`);
+      if (yes !== true) await requireConfirmation(terminal, `approve this definition of ${name}, and trust its place`);
+      const response = await api.call('write', `${getServicePath(name)}/confirm`, { version: service.version });
+      printResponse(terminal, response, { format, done: `Success! Confirmed service: ${name}` });
+    });
 }
 
 function remove(connect: SessionFactory): Command {

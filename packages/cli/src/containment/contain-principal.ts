@@ -55,12 +55,17 @@ async function confirmHandovers({ api, terminal }: CommandSession, request: Cont
     if (!(error instanceof CliError) || !isTransient(error)) throw error;
     throw new CliError(error.exitCode, error.message, 'Nothing is blocked. To block without a preview, pass --yes.');
   });
+  const { suspended_services: services = [], handed_over_count: count } = preview;
+  const actions = [
+    ...(services.length === 0 ? [] : [`suspend ${formatCount(services.length, 'service')}`]),
+    ...(count === 0 ? [] : [`revoke ${formatCount(count, 'credential')} that others may be using`]),
+  ];
   // The server refuses to block the caller, so a question would be pointless.
-  if (preview.handed_over_count === 0 || (preview.blocks_caller && request.force !== true)) return;
+  if (actions.length === 0 || (preview.blocks_caller && request.force !== true)) return;
   terminal.printError(`${formatPreview(preview, tableRowsDefault)}\n`);
   await requireConfirmation(
     terminal,
-    `revoke ${formatCount(preview.handed_over_count, 'credential')} that others may be using`,
+    actions.join(', and '),
   );
 }
 

@@ -16,6 +16,7 @@ export function formatStatus(status: ContainmentStatus, limit: number): string {
   return [
     formatLines([
       `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. Remaining: ${summarizeRemaining(status)}.`,
+      formatSuspended('Suspended services', status),
       `Containment ${one.id}, by ${one.contained_by} at ${formatTime(one.contained_time)} UTC${reason}`,
       one.released_time === null ? '' : `Released by ${one.released_by} at ${formatTime(one.released_time)} UTC`,
       `${one.state === 'ending' ? 'Revocation started' : 'Revoked'}: ${formatCredentialCounts(status.revoked)}`,
@@ -33,6 +34,7 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
   const { principal, ending, spared, handed_over_count: handedOver } = preview;
   return [
     formatLines([
+      formatSuspended('This would suspend these services', preview),
       `This would block ${principal.name}, and revoke ${formatCredentialCounts(ending.counts)}.`,
       handedOver === 0
         ? ''
@@ -42,6 +44,11 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
     ]),
     formatLists(preview, limit),
   ].join('');
+}
+
+/** A server of an earlier version omits the list. */
+function formatSuspended(title: string, { suspended_services: names = [] }: Partial<ContainmentLists>): string {
+  return names.length === 0 ? '' : `${title}: ${names.join(', ')}`;
 }
 
 export function classifyStatus(status: ContainmentStatus): CheckResult {

@@ -27,6 +27,7 @@ export function formatService(service: Service): string {
     name: service.name,
     owner: service.owner,
     runs_on: formatPlace(service.runs_on),
+    auth_mount: 'hosts' in service.runs_on ? '' : (service.runs_on.mount ?? ''),
     peers: peers.join(', '),
     spiffe_id: delivery.spiffe?.id ?? '',
     version: service.version,

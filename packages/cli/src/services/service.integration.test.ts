@@ -248,3 +248,15 @@ test('status, host list and doctor show a host that has stopped reporting', asyn
   expect((await lockstep('host list', root)).out).toMatch(/web-2 +web +silent .* shop-api \(not ready\)/);
   expect((await lockstep('doctor', root)).out).toMatch(/warning +2 hosts stopped reporting, such as web-1/);
 });
+
+test('contain names the services that it suspends first, and confirm resumes them', async () => {
+  const admin = await root.createTenant('contained');
+  await createShop(admin);
+  const run = (command: string, rest: string) => lockstep(`${command} -namespace=contained ${rest}`, admin);
+  expect((await run('contain', 'member-of-shop')).err).toMatch(/^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s);
+  expect((await run('contain', '-yes member-of-shop')).out).toContain('Suspended services: shop-orders');
+  expect((await run('service confirm', 'shop-orders')).err).toMatch(/github acme\/shop.*was not confirmed/s);
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
+  expect(await run('service confirm', '-yes shop-orders')).toMatchObject({ code: 0 });
+  await logInAsJob(admin, 'shop-orders');
+});

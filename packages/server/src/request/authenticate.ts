@@ -40,6 +40,7 @@ import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
 import { isRevokedWithService } from './service-tokens.ts';
 import { openSessionCookie } from './session-cookie.ts';
+import { hasSuspendedServiceLink } from './service-links.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
@@ -119,6 +120,7 @@ export function findValidToken(
     ? openSessionCookie(host, state, presented, nowMs)
     : (openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs));
   if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
+  if (hasSuspendedServiceLink(host, token.links)) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
     isAuthMethodDisabled(host, item) ||

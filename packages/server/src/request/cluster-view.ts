@@ -20,6 +20,7 @@ import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
+import { listSpiffeIdLinks } from './service-links.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
@@ -69,6 +70,7 @@ export function createClusterView(
       host.factVersion < provenanceFactVersion ? undefined : signLinks(host.state(clusterMounts.token), links, binding),
     getExternalKey: (reference) => getExternalKey(host, { scope, mount: mountId, signal }, reference),
     isContained: (links) => isBlocked(host.state(clusterMounts.token), () => links),
+    listServiceLinks: (spiffeId) => listSpiffeIdLinks(host, scope.id, spiffeId),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {

@@ -6,8 +6,10 @@ import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { getServicePolicyName, serviceRolePrefix } from '@lockstep/service/names';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { prependLinks } from '@lockstep/contract/provenance';
 import { readRevokedMs } from '../apply/services/records.ts';
 import type { StateReader } from './host-interfaces.ts';
+import { findService, listServiceLinks, resolveServiceLinks } from './service-links.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -15,6 +17,15 @@ type Reader = Pick<StateReader, 'state'>;
 export function isRevokedWithService(host: Reader, token: Token): boolean {
   const revokedMs = findRevokedMs(host, getTokenNamespace(token), token.loginRole, token.policies);
   return revokedMs !== undefined && token.createdMs <= revokedMs;
+}
+
+/** Adds the links of the service whose role a login uses, and of any service whose credential it presents. */
+export function addServiceLinks(host: Reader, namespace: NamespaceId, grant: LoginGrant): LoginGrant {
+  const { role = '', tokenSettings, provenance = [] } = grant;
+  const name = findServiceName(role, tokenSettings.policies);
+  const service = name === undefined ? undefined : findService(host, namespace, name);
+  const placed = service === undefined ? [] : listServiceLinks(host, namespace, service);
+  return { ...grant, provenance: prependLinks(placed, resolveServiceLinks(host, provenance)) };
 }
 
 /** Reports whether a login presents an SVID from before its service's revocation. An SVID's link to its ID has its time. */

@@ -20,6 +20,16 @@ export function refusesLink({ sparedUntilMs, releasedMs }: Block, { isHandedOver
   return !(isHandedOver && timeMs <= sparedUntilMs) && (releasedMs === 0 || timeMs < releasedMs);
 }
 
+/** Reports whether a containment, which need not be stored yet, refuses one of the links. */
+export function refusesLinks(containment: Containment, links: readonly Link[]): boolean {
+  return links.some((link) => containment.principals.includes(link.principal) && refusesLink(toBlock(containment), link));
+}
+
+/** Returns the stored blocks that refuse one of the links. */
+export function listRefusingBlocks(state: PointState, links: readonly Link[]): readonly Block[] {
+  return links.flatMap((link) => readBlocks(state, link.principal).filter((block) => refusesLink(block, link)));
+}
+
 const decodeBlocks = memoizeParser(blocksCodec.decode);
 
 export function readBlocks(state: PointState, principal: string): readonly Block[] {

@@ -109,8 +109,10 @@ function describeEffect({
   spared,
   handed_over_count: sharedCount,
   blocks_caller: blocksCaller,
+  suspended_services: services,
 }: ContainmentPreview): string {
   return [
+    ...(services.length > 0 ? [`These services would be suspended: ${services.join(', ')}.`] : []),
     `Containment blocks the principal on every node, and revokes ${formatCredentialCounts(ending.counts)}.`,
     ...(sharedCount > 0 ? [`That includes ${formatCount(sharedCount, 'credential')} that others may be using.`] : []),
     ...(spared.total > 0 ? [`It spares ${formatCredentialCounts(spared.counts)}.`] : []),
@@ -125,7 +127,7 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
   const label = body.since === '0s' ? 'Offboard' : 'Contain';
   const confirmation = preview.blocks_caller
     ? 'block my login'
-    : preview.handed_over_count > 0
+    : preview.handed_over_count > 0 || preview.suspended_services.length > 0
       ? 'revoke all'
       : undefined;
   const contain = async (): Promise<void> => {

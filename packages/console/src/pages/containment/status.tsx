@@ -196,6 +196,9 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
   );
   return (
     <>
+      {status.suspended_services.length === 0 ? null : (
+        <p class="caution">Suspended services: {status.suspended_services.join(', ')}</p>
+      )}
       <Limits lists={status}>
         {evidence.is_complete || evidence.is_dismissed || status.scan_time === null
           ? null
@@ -205,7 +208,7 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
       <RemainingLists
         lists={status}
         readFrom={readFrom}
-        actions={{ Action: ({ id, namespace, path }) => renderDismiss(id, namespace + path) }}
+        actions={{ Action: ({ id, kind, namespace, path }) => (kind === 'service' ? null : renderDismiss(id, namespace + path)) }}
       />
       <CredentialTable title="Spared" list={status.spared} />
       <PagedTable

@@ -24,6 +24,9 @@ import {
   listCredentialMounts,
 } from '../../request/resolve-mount.ts';
 import { getRecordScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import { resolveServiceLinks } from '../../request/service-links.ts';
+import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { readServiceRecord, serviceCountKey, servicePrefix } from '../../apply/services/records.ts';
 
 export type Credential = { readonly scope: Scope; readonly links: readonly Link[] } & (
   | { readonly kind: 'token'; readonly token: Token }
@@ -68,7 +71,7 @@ export async function* scanTokens(
   for await (const key of scanKeys(state, prefix)) {
     requireActive(call);
     const token = readTokenRecordByAccessor(state, scope.id, key.slice(prefix.length));
-    if (token !== undefined) yield { kind: 'token', scope, token, links: readTokenLinks(state, token) };
+    if (token !== undefined) yield { kind: 'token', scope, token, links: resolveServiceLinks(host, readTokenLinks(state, token)) };
   }
 }
 
@@ -81,7 +84,7 @@ export async function* scanLeases(
   for await (const key of scanKeys(state, leasePrefix)) {
     requireActive(call);
     const lease = readLease(state, key.slice(leasePrefix.length));
-    if (lease !== undefined) yield { kind: 'lease', scope, lease, links: readLeaseLinks(host, lease) };
+    if (lease !== undefined) yield { kind: 'lease', scope, lease, links: resolveServiceLinks(host, readLeaseLinks(host, lease)) };
   }
 }
 
@@ -97,7 +100,20 @@ export async function* scanMount(
     state,
   })) {
     requireActive(call);
-    yield { kind: stored.kind, scope, stored, mount, links: stored.links };
+    yield { kind: stored.kind, scope, stored, mount, links: resolveServiceLinks(host, stored.links) };
+  }
+}
+
+/** Yields the services of a namespace and its descendants. */
+export async function* scanServices(host: StateReader, call: ScanCall, top: Scope): AsyncGenerator<{ readonly scope: Scope; readonly service: ServiceRecord }> {
+  for await (const scope of scanScopes(host, top)) {
+    const state = getScanState(host, scope.mounts.service);
+    if (state.get(serviceCountKey) === undefined) continue;
+    for await (const key of scanKeys(state, servicePrefix)) {
+      requireActive(call);
+      const service = readServiceRecord(state, key.slice(servicePrefix.length));
+      if (service !== undefined) yield { scope, service };
+    }
   }
 }
 

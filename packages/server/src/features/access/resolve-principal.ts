@@ -38,6 +38,7 @@ import {
   scanCredentials,
   scanLeases,
   scanMount,
+  scanServices,
   scanTokens,
 } from './credentials.ts';
 import { findHolder, listEntityPrincipals } from './holder.ts';
@@ -252,7 +253,7 @@ async function findSecretIds(search: Search): Promise<readonly Match[]> {
 
 /** Finds a principal that no longer exists, such as a revoked token, in the links of the credentials that derive from it. */
 async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]> {
-  const { host, call, scope, text, spelling } = search;
+  const { scope, text, spelling } = search;
   const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy' | 'principals'>>();
   const add = (foundBy: Spelling, kind: Match['kind'], name: string, ...principals: [string, ...string[]]): void => {
     if ((spelling ?? foundBy) === foundBy) candidates.set(principals[0], { foundBy, kind, name, principals });
@@ -274,7 +275,7 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
   for (const { mount, prefix, text: id } of listSecretIdNames(search))
     add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));
   const found: ResolvedPrincipal[] = [];
-  for await (const { links } of scanCredentials(host, call, scope))
+  for await (const links of scanLinks(search))
     for (const [at, { principal }] of links.entries()) {
       const candidate = candidates.get(principal);
       if (candidate === undefined) continue;
@@ -283,6 +284,11 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
       found.push({ ...match, ...candidate, entity: candidate.kind === 'token' ? match.entity : undefined });
     }
   return found;
+}
+
+async function* scanLinks({ host, call, scope }: Search): AsyncGenerator<readonly Link[]> {
+  for await (const { links } of scanCredentials(host, call, scope)) yield links;
+  for await (const { service } of scanServices(host, call, scope)) yield* [service.placeLinks, service.authorLinks];
 }
 
 type AuthMount = Pick<MountView, 'id' | 'namespace' | 'accessor' | 'path'> & { readonly kind: string };

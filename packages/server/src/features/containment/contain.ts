@@ -1,5 +1,5 @@
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import { readBlocks, refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
+import { readBlocks, refusesLinks } from '@lockstep/auth/token/containment/blocks';
 import { parseContainmentKey, readContainment } from '@lockstep/auth/token/containment/records';
 import { type Containment, containmentCodec, type TokenFact } from '@lockstep/auth/token/facts.generated';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
@@ -25,6 +25,7 @@ import { listLoginItems } from './items.ts';
 import { containmentLimits } from './limits.ts';
 import { filterOpenItems, formatContainment, formatLists, listNotes } from './status.ts';
 import { countRoom, getStore } from './store.ts';
+import { listSuspendedServices } from './services.ts';
 
 export interface ContainOptions {
   readonly principal: Secret;
@@ -79,11 +80,14 @@ export async function previewContainment(
   const { items, problems } = await withoutWorkBudget(() => findItems(search));
   const { kind, name, entity_id, entity_name } = formatContainment(host, call, containment);
   const ending = toCredentialList(tally.ending);
+  // Only a stored block makes the item of a service open.
+  const open = new Set([...items.filter((item) => item.kind === 'service'), ...(await filterOpenItems(host, call, items))]);
   return {
     principal: { kind, name, entity_id, entity_name },
+    suspended_services: await listSuspendedServices(host, call, containment, items),
     ending,
     spared: toCredentialList(tally.spared),
-    ...(await formatLists(host, call, await filterOpenItems(host, call, items), { offset: 0, limit: 100 })),
+    ...(await formatLists(host, call, [...open], { offset: 0, limit: 100 })),
     handed_over_count: tally.handedOverCount,
     blocks_caller: blocksCaller(call, containment),
     evidence: { is_complete: problems.length === 0, problems, is_dismissed: false },
@@ -186,9 +190,7 @@ function describePrincipal(found: ResolvedPrincipal, input: Secret): Omit<Plan, 
 }
 
 function blocksCaller({ caller }: Call, containment: Containment): boolean {
-  return (caller?.provenance ?? []).some(
-    (link) => containment.principals.includes(link.principal) && refusesLink(toBlock(containment), link),
-  );
+  return refusesLinks(containment, caller?.provenance ?? []);
 }
 
 /** Names the caller. A tenant does not learn the names of an ancestor's users. */

@@ -11,6 +11,8 @@ import { isRetained } from '@lockstep/engine-kv/value-fingerprint';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { readItem } from '@lockstep/auth/token/containment/records';
+import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/uses/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../apply/uses/limits.ts';
 import { listIdentityPolicies, readIdentity, resolvePermissions } from '../../request/authenticate.ts';
@@ -31,6 +33,8 @@ import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../..
 import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
 import { explainOtherAliases } from './other-aliases.ts';
+import { describeService, WrittenServices } from './services.ts';
+import { getStore } from './store.ts';
 
 export interface ItemSearch {
   readonly host: EngineRunner & TokenVerifier;
@@ -55,12 +59,18 @@ export const tooManyItemsProblem =
 const rollbackProblem =
   'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate is not revoked, and can still log in. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
 
+const replacementProblem =
+  'A service that the principal wrote has read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
+
 /** Lists what a principal has read, changed and obtained. If uses may be missing, adds what its policies allow. */
 export function findItems(search: ItemSearch): Promise<FoundItems> {
   return new ItemFinder(search).find();
 }
 
 type PolicyHolder = Pick<UseCaller, 'namespace' | 'entityId' | 'policies'>;
+
+/** The block does not stop the caller of an unlinked use, and the scan does not revoke its certificates. */
+type FoundUse = Use & { readonly isUnlinked?: true };
 
 interface Candidate {
   readonly scope: Scope;
@@ -70,13 +80,14 @@ interface Candidate {
   readonly path: string;
 }
 
-/** Matches the requests that return a credential with which a client can become another caller. */
-const derivingPathPattern = /(?:^auth\/token\/create|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
+/** Matches the requests with whose result a client can become another caller. */
+const derivingPathPattern = /(?:^auth\/token\/create|^sys\/services\/|^sys\/hosts\/.*\/invite$|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
 
 class ItemFinder {
   readonly #search: ItemSearch;
   /** The cluster time before which the principal made no request. */
   readonly #fromMs: number;
+  readonly #services: WrittenServices;
   readonly #items = new Map<string, ContainmentItem>();
   readonly #problems = new Set<string>();
   readonly #expandedFolders = new Set<string>();
@@ -92,18 +103,21 @@ class ItemFinder {
 
   constructor(search: ItemSearch) {
     this.#search = search;
+    this.#services = new WrittenServices(search.host, search.tally.containment);
     this.#fromMs = search.tally.containment.createdMs - search.host.time.offsetMs;
   }
 
   async find(): Promise<FoundItems> {
-    const { host, tally } = this.#search;
+    const { host, call, tally } = this.#search;
     const { containment, scope } = tally;
     for (const item of listLoginItems(host, scope, containment)) this.#add(item);
+    for await (const one of this.#services.scanUnconfirmed(call, scope)) this.#add(this.#createServiceItem(one.scope, one.name));
     const linked = toLinkedEntities(containment.principals.map((principal) => createLink(principal, 0)));
     const entityIds = new Set(
       [containment.entityId, ...linked.map(({ entityId }) => entityId)].filter((id) => id !== ''),
     );
     const callers = await this.#addCallers(entityIds);
+    const hasReadReplacement = await this.#addServiceUses(callers);
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
     if (
       containment.kind === 'spiffe-id' ||
@@ -118,6 +132,7 @@ class ItemFinder {
     this.#checkRecord();
     if (this.#problems.size > 0)
       await this.#addAllowed([...callers, ...tally.callers.values()], [...entityIds][0] ?? '');
+    if (hasReadReplacement) this.#problems.add(replacementProblem);
     const detached = [...this.#detachedPaths].filter((path) => path !== '').join(', ');
     if (this.#detachedPaths.size > 0)
       this.#problems.add(
@@ -127,6 +142,30 @@ class ItemFinder {
     await this.#checkCertificateLogins(items.some(({ kind }) => kind === 'certificate'));
     await this.#checkOtherAliases();
     return { items, problems: [...this.#problems] };
+  }
+
+  #createServiceItem(scope: Scope, name: string): ContainmentItem {
+    const { host, tally } = this.#search;
+    return createItem(host, { scope, mount: undefined }, describeService(tally.containment, name));
+  }
+
+  /** The item of a service replaces the change of its path, also after the confirmation. */
+  #isListedService({ scope, path }: Use): boolean {
+    const { host, tally } = this.#search;
+    if (!path.startsWith(getServicePath(''))) return false;
+    const { id } = this.#createServiceItem(scope, path.slice(getServicePath('').length));
+    return this.#items.has(id) || readItem(getStore(host), tally.containment.key, id) !== undefined;
+  }
+
+  /** Adds the uses that no link leads to. Returns true if one has read a secret that was written after the block. */
+  async #addServiceUses(linked: readonly UseCaller[]): Promise<boolean> {
+    let hasReadReplacement = false;
+    for await (const use of this.#services.scanUses(this.#fromMs, new Set(linked.map(({ id }) => id)))) {
+      if (use.isMissing || use.lastMs + useResolutionMs <= this.#fromMs) continue;
+      hasReadReplacement ||= (use.revision?.writtenMs ?? 0) > this.#search.untilMs;
+      await this.#addUse({ ...use, isUnlinked: true }, false);
+    }
+    return hasReadReplacement;
   }
 
   async #checkOtherAliases(): Promise<void> {
@@ -203,14 +242,15 @@ class ItemFinder {
       this.#problems.add('One of its logins has also had another entity, whose uses may be missing.');
   }
 
-  async #addUse(use: Use, isCertain: boolean): Promise<void> {
+  async #addUse(use: FoundUse, isCertain: boolean): Promise<void> {
     const { host, tally } = this.#search;
     const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
     const mount = findItemMount(host, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
     const recorded = use.path.slice(mount?.path.length ?? 0);
     const predatesKvUpgrade = mount?.engine === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
     const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
-    this.#hasDerived ||= capability === 'update' && derivingPathPattern.test(use.path);
+    this.#hasDerived ||= ['create', 'update'].includes(capability) && derivingPathPattern.test(use.path);
+    this.#services.addUse(use);
     if (mount?.engine === 'pki' && capability === 'update') this.#issuingNamespaces.add(scope.id);
     if (isMerged) await this.#addFolder(use);
     for (const exposure of isMerged ? [] : listExposures(mount)) {
@@ -221,6 +261,7 @@ class ItemFinder {
     // A folder's expansion omits the secrets and roles that have been deleted.
     const mayOmit = isMerged && listExposures(mount).some((one) => one.capability === capability);
     if (!mayOmit && !needsReview(mount?.engine ?? '', path, capability)) return;
+    if (this.#isListedService(use)) return;
     const change = {
       kind: 'change',
       path: isMerged ? `${path}*` : path,
@@ -308,12 +349,13 @@ class ItemFinder {
       }
   }
 
-  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>, recorded?: Use): void {
-    const { host, tally, untilMs } = this.#search;
+  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>, recorded?: FoundUse): void {
+    const { host, call, tally } = this.#search;
+    const untilMs = recorded?.isUnlinked ? call.now : this.#search.untilMs;
     const { mount, exposure, name, path } = candidate;
     const { kind, findTtlSeconds = () => unknownTtl, findExpiryMs } = exposure;
     const state = getScanState(host, mount.id);
-    const current = findTtlSeconds(state, name, this.#rollbackMs > 0);
+    const current = findTtlSeconds(state, name, recorded?.isUnlinked ?? this.#rollbackMs > 0);
     const ttlSeconds = Math.max(recorded?.ttlSeconds ?? 0, current === 0 ? mount.maxLeaseTtlSeconds : (current ?? 0));
     const knownExpiryMs = recorded && findExpiryMs?.(state, name, recorded.caller.entityId);
     if (ttlSeconds === 0 && knownExpiryMs === undefined) return;

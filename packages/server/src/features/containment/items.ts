@@ -12,6 +12,7 @@ import type { StateReader } from '../../request/host-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../access/credentials.ts';
 import { findRevision, isReplaced } from './revisions.ts';
+import { isUnconfirmed } from './services.ts';
 
 /** A mount of the mount table, or the identity store. */
 export interface ItemMount {
@@ -53,6 +54,7 @@ export function createItem(
 
 /** Reports whether an item still needs attention. `stableMs` is the time without jumps that a wrong clock could explain. */
 export function isItemOpen(host: StateReader, item: ContainmentItem, stableMs: number): boolean {
+  if (item.kind === 'service') return isUnconfirmed(host, item);
   if (item.dismissedMs > 0) return false;
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;

@@ -14,6 +14,7 @@ import { createHoldings } from '../access/holdings.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins } from './items.ts';
 import { getStore, listItems } from './store.ts';
+import { listSuspendedServices } from './services.ts';
 
 /** The ID of the item that records the dismissal of the evidence's problems. Its revision is their text. */
 export const evidenceItemId = 'evidence';
@@ -58,6 +59,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'replace',
     'Replace or delete the login credential. If another system manages it, do so there, and dismiss this item.',
   ],
+  service: ['review', 'Check its definition, undo what is hostile, and run `lockstep service confirm NAME`; or delete the service.'],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };
 
@@ -84,6 +86,7 @@ export async function readStatus(
     containment: summary,
     is_resolved: scan.isFinished && hasEvidence && Object.values(lists).every(({ total }) => total === 0),
     scan_time: formatTime(scan.scannedMs),
+    suspended_services: await listSuspendedServices(host, call, containment, items),
     ...credentials,
     ...lists,
     closed: {

@@ -1,7 +1,7 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
-import { bodyField, booleanField, listField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
+import { bodyField, booleanField, integerField, listField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { peersMax } from '@lockstep/service/limits';
 import { parseDefinition } from '@lockstep/service/parse-definition';
@@ -13,7 +13,7 @@ import { getCallScope } from '../../request/scope.ts';
 import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
 import { runRevocationTimer } from './revoke-tokens.ts';
-import { deleteService, writeService } from './write-service.ts';
+import { confirmService, deleteService, writeService } from './write-service.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -61,6 +61,13 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
         const unknown = { ...body, name: undefined, dry_run: undefined };
         return writeService(host, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },
+    }),
+    route({
+      operation: 'write',
+      path: 'services/:name/confirm',
+      summary: "Confirm a contained principal's changes to a service, and end its suspension",
+      fields: { name, version: integerField({ description: 'Version of the definition that was reviewed', required: true }) },
+      handle: (call, fields) => confirmService(host, call, fields.name, fields.version),
     }),
     route({
       operation: 'delete',

@@ -10,7 +10,7 @@ import { expandService, type ServiceExpansion } from '@lockstep/service/expand-s
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getLoginMount } from '@lockstep/service/places';
 import { listNeeds } from '@lockstep/service/needs';
-import type { ParsedService } from '@lockstep/service/parse-definition';
+import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
@@ -21,7 +21,9 @@ import { createMountFinder, loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
-import { formatService, readService, type StoredService, toStoredService } from './read-services.ts';
+import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
+import { isSuspended } from '../../request/service-links.ts';
+import { type Authorship, buildRescans, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -59,15 +61,44 @@ export async function writeService(
     const objects = expansion.objects.map(({ path, data }) => ({ path, data }));
     return { reply: { data: { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun } };
   }
-  const record = { ...buildRecord(requests, service, expansion, before), derived };
-  const reply = { data: formatService(host, requests.scope, toStoredService(record)) };
-  const parentFacts = await requests.finish();
+  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
+  const content = { ...buildRecord(requests, service, expansion, before), derived };
+  const record = { ...content, ...recordAuthor(call, before, { ...content, hasMoved }) };
+  const finding = checkAuthors(host, call, record);
+  const reply = {
+    data: formatService(host, requests.scope, toStoredService(record)),
+    ...(finding && { warnings: [`${finding.message}; ${finding.next_step}`] }),
+  };
+  const parentFacts = [...(hasMoved ? buildRescans(host, call, before) : []), ...(await requests.finish())];
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
-  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
   const facts = [{ type: 'serviceWritten', ...record } as const, ...(hasMoved ? [buildRevocation(before)] : [])];
   return { facts, parentFacts, events: [buildEvent('write', name)], reply };
+}
+
+/**
+ * Confirms what contained principals have changed in a service, and so ends its suspension. The caller must be allowed to
+ * declare the same service.
+ *
+ * @param version - The version that the caller has reviewed.
+ */
+export async function confirmService(host: Host, call: Call, name: string, version: number): Promise<Decision<ServiceFact>> {
+  const requests = new NestedRequests(host, call);
+  const service = requireService(host, requests.scope, name);
+  requireMembership(host, call, name, service.definition.owner);
+  if (version !== service.version)
+    throw new ServiceError(name, [], `has version ${service.version}, not ${version}; review it again`, 'failed-precondition');
+  const authorship = replaceContainedAuthors(call, service);
+  if (authorship === undefined) return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
+  await expandIfAllowed(requests, parseDefinition(name, service.definition));
+  // A token with only a link to the service would become valid again.
+  const revocations = isSuspended(host, requests.scope.id, service) ? [buildRevocation(service)] : [];
+  return {
+    facts: [{ type: 'serviceWritten', ...service, ...authorship }, ...revocations],
+    events: [buildEvent('write', name)],
+    reply: {},
+  };
 }
 
 /** Deletes a service and its derived objects, and revokes its tokens. Succeeds if the service does not exist. */
@@ -81,7 +112,7 @@ export async function deleteService(host: Host, call: Call, name: string): Promi
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
     facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: await requests.finish(),
+    parentFacts: [...buildRescans(host, call, service), ...(await requests.finish())],
     events: [buildEvent('delete', name)],
     reply: {},
   };
@@ -125,7 +156,7 @@ function buildRecord(
   { name, definition }: ParsedService,
   { delivery, watched, pkiMounts }: ServiceExpansion,
   before: StoredService | undefined,
-): Omit<ServiceRecord, 'derived'> {
+): Omit<ServiceRecord, 'derived' | keyof Authorship> {
   const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
   const loginMount = findMountByPath(host.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');

@@ -14,6 +14,7 @@ import type { ServiceContext } from './context.ts';
 import { checkDenials, type MemberDenials } from './denials.ts';
 import { listGroupHosts } from './instances.ts';
 import { fail, pass, restoreDerived, warn } from './step.ts';
+import { checkAuthors } from '../authorship.ts';
 
 type Kind = ServiceCheckStep['kind'];
 
@@ -42,7 +43,9 @@ export async function checkService(
   const drift = wants('owner', 'derived', 'certificate') ? await findDrift(host, call, service) : [];
   const hosts = wants('place') ? await listGroupHosts(context) : undefined;
   const login = await resolveLogin(context);
+  const unconfirmed = checkAuthors(host, call, service);
   const found = [
+    ...(unconfirmed === undefined ? [] : [{ kind: 'place', subject: service.name, ...unconfirmed } as const]),
     ...checkOwner(context, drift),
     ...checkDerived(context, drift),
     ...(hosts === undefined ? [] : await checkPlace(context, hosts)),

@@ -31,7 +31,7 @@ import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
-import { restrictServiceAlias } from '../../service-tokens.ts';
+import { restrictServiceAlias, addServiceLinks } from '../../service-tokens.ts';
 import { listPresentedLinks } from './presented-links.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
@@ -98,7 +98,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
           request,
           path: admitted.storedPath,
           call: admitted.call,
-          grant: completeGrant(host, options, login),
+          grant: addServiceLinks(host, admitted.scope.id, completeGrant(host, options, login)),
           completion,
           validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
           isRetry,

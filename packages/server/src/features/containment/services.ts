@@ -1,0 +1,129 @@
+// Finds the services that a contained principal placed or changed. See "Services" in docs/design/containment.md.
+import { listRefusingBlocks, refusesLinks } from '@lockstep/auth/token/containment/blocks';
+import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { getOwnerRecordPath, getServicePath, getServicePolicyName } from '@lockstep/service/names';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { readServiceRecord } from '../../apply/services/records.ts';
+import { useResolutionMs } from '../../apply/uses/limits.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { findScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import { listServiceLinks } from '../../request/service-links.ts';
+import { getScanState, scanServices } from '../access/credentials.ts';
+import { iterateCallers, iterateUsesBelow, iterateUsesOfCaller, type Use } from '../access/uses/read-uses.ts';
+import { listAuthorLinks } from '../services/authorship.ts';
+import { toStoredService } from '../services/read-services.ts';
+import { getStore } from './store.ts';
+
+/** Collects the services that a principal wrote, from their records and from its uses. */
+export class WrittenServices {
+  readonly #host: StateReader;
+  readonly #containment: Containment;
+  readonly #names = new Map<NamespaceId, Set<string>>();
+  /** The namespaces in which the principal wrote an owner record. */
+  readonly #selfApproved = new Set<NamespaceId>();
+
+  constructor(host: StateReader, containment: Containment) {
+    this.#host = host;
+    this.#containment = containment;
+  }
+
+  /** Yields the services of a namespace and its descendants that await a confirmation. */
+  async *scanUnconfirmed(call: Pick<Call, 'now' | 'signal'>, top: Scope): AsyncGenerator<{ readonly scope: Scope; readonly name: string }> {
+    for await (const { scope, service } of scanServices(this.#host, call, top)) {
+      if (!refusesLinks(this.#containment, listAuthorLinks(service))) continue;
+      this.#add(scope, service.name);
+      yield { scope, name: service.name };
+    }
+  }
+
+  addUse({ scope, path, capability, lastMs }: Use): void {
+    const { sparedUntilMs, blockedMs } = this.#containment;
+    const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#host.time.offsetMs);
+    if (!['create', 'update'].includes(capability) || latestMs <= sparedUntilMs) return;
+    if (path.startsWith(getOwnerRecordPath(''))) this.#selfApproved.add(scope.id);
+    const name = /^sys\/services\/([^/]+)/.exec(path)?.[1];
+    if (name !== undefined) this.#add(scope, name);
+  }
+
+  /**
+   * Yields the uses of the services that may have run in a place which the principal controls, and the requests in which
+   * hosts may have minted their SVIDs.
+   *
+   * @param fromMs - The cluster time before which the principal made no request.
+   * @param skipped - The IDs of the callers whose uses are listed already.
+   */
+  async *scanUses(fromMs: number, skipped: ReadonlySet<string>): AsyncGenerator<Use> {
+    for (const scope of [...this.#names.keys()].flatMap((id) => findScope(this.#host, id) ?? [])) {
+      const exposed = await this.#selectExposed(scope, fromMs);
+      if (exposed.length === 0) continue;
+      const policies = new Set(exposed.map(({ name }) => getServicePolicyName(name)));
+      for await (const caller of iterateCallers(this.#host, scope.id))
+        if (!skipped.has(caller.id) && caller.policies.some((policy) => policies.has(policy)))
+          yield* iterateUsesOfCaller(this.#host, caller);
+      yield* this.#scanMints(scope, new Set(exposed.flatMap(({ group }) => group ?? [])));
+    }
+  }
+
+  async *#scanMints(scope: Scope, groups: ReadonlySet<string>): AsyncGenerator<Use> {
+    const { mounts } = readMountTable(getRoutingState(this.#host, scope.mounts));
+    for (const { path } of mounts.filter(({ kind }) => kind === 'spiffe' && groups.size > 0))
+      for await (const use of iterateUsesBelow(this.#host, scope, path)) {
+        const group = /^role\/hosts-(.+)\/mint/.exec(use.path.slice(path.length))?.[1];
+        if (group !== undefined && (groups.has(group) || groups.has('*'))) yield use;
+      }
+  }
+
+  /** Selects the services whose place nobody else has approved, or can still review. The host group `*` is unknown. */
+  async #selectExposed(scope: Scope, fromMs: number): Promise<readonly { readonly name: string; readonly group?: string }[]> {
+    const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
+      const service = readServiceRecord(getScanState(this.#host, scope.mounts.service), name);
+      if (service === undefined || service.placeLinks.length === 0 || service.movedMs > Math.max(0, fromMs))
+        return { name, group: '*' };
+      if (!this.#isUnapproved(scope.id, service)) return [];
+      const place = toStoredService(service).definition.runs_on;
+      return 'hosts' in place ? { name, group: place.hosts } : { name };
+    });
+    return exposed.flat();
+  }
+
+  #isUnapproved(namespace: NamespaceId, service: ServiceRecord): boolean {
+    const links = this.#selfApproved.has(namespace) ? service.placeLinks : listServiceLinks(this.#host, namespace, service);
+    return refusesLinks(this.#containment, links);
+  }
+
+  #add({ id }: Scope, name: string): void {
+    this.#names.set(id, (this.#names.get(id) ?? new Set<string>()).add(name));
+  }
+}
+
+/** Returns the fields of a service's item. Its revision names the containment. */
+export function describeService({ key, blockedMs }: Containment, name: string): Pick<ContainmentItem, 'kind' | 'name' | 'path' | 'revision' | 'isCertain' | 'blockedMs'> {
+  return { kind: 'service', name, path: getServicePath(name), revision: key, isCertain: true, blockedMs };
+}
+
+/** Reports whether an item's service awaits a confirmation. A restore can clear the revision; any containment then counts. */
+export function isUnconfirmed(host: StateReader, item: ContainmentItem): boolean {
+  const found = findItemService(host, item);
+  const blocks = listRefusingBlocks(getStore(host), found === undefined ? [] : listAuthorLinks(found.service));
+  return blocks.some(({ key }) => item.revision === '' || item.revision === key);
+}
+
+/** Returns the services among `items` that a containment suspends, relative to the call's namespace. */
+export async function listSuspendedServices(host: StateReader, call: Call, containment: Containment, items: readonly ContainmentItem[]): Promise<readonly string[]> {
+  const names = await mapYielding(items, (item) => {
+    const found = item.kind === 'service' ? findItemService(host, item) : undefined;
+    if (found === undefined || !refusesLinks(containment, listServiceLinks(host, found.scope.id, found.service))) return [];
+    return found.scope.path.slice(call.namespace.path.length) + item.name;
+  });
+  return names.flat().sort();
+}
+
+function findItemService(host: StateReader, { namespace, name }: ContainmentItem): { readonly scope: Scope; readonly service: ServiceRecord } | undefined {
+  const scope = findScope(host, NamespaceId(namespace));
+  const service = scope && readServiceRecord(getScanState(host, scope.mounts.service), name);
+  return scope && service && { scope, service };
+}

@@ -1,0 +1,103 @@
+// Records who placed and changed a service. See "Services" in docs/design/containment.md.
+import { listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readContainment, readScan } from '@lockstep/auth/token/containment/records';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import type { Call } from '@lockstep/contract/engine';
+import { serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
+import { appendLinks, handOverLinks } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
+import { ServiceError } from '@lockstep/service/service-error';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { readRevokedMs } from '../../apply/services/records.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { isSuspended } from '../../request/service-links.ts';
+import { fail, type Finding, warn } from './diagnosis/step.ts';
+
+export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'movedMs'>;
+
+const releasedProblem =
+  'A service that the principal placed was moved or deleted after the release, and its reads are not listed. Find them in the audit log.';
+
+/**
+ * Returns the authorship after a write. Only a new place replaces the place's links, so applying a thief's definition again
+ * does not confirm it.
+ */
+export function recordAuthor(
+  call: Call,
+  before: ServiceRecord | undefined,
+  { name, definitionJson, hasMoved }: Pick<ServiceRecord, 'name' | 'definitionJson'> & { readonly hasMoved: boolean },
+): Authorship {
+  const { placeLinks = [], authorLinks = [], movedMs = 0 } = before ?? {};
+  if (call.factVersion < serviceOwnerFactVersion || before?.definitionJson === definitionJson)
+    return { placeLinks, authorLinks, movedMs };
+  const authors = appendAuthor(call, authorLinks);
+  if (before !== undefined && !hasMoved) return { placeLinks, authorLinks: authors, movedMs };
+  const hadPlace = hasMoved || readRevokedMs(call.state, name) !== undefined;
+  return { placeLinks: requirePlaceLinks(call, name), authorLinks: authors, movedMs: hadPlace ? call.now : 0 };
+}
+
+/**
+ * Returns the authorship in which the caller replaces the contained authors, or undefined if there are none.
+ *
+ * @throws {ServiceError} `denied` if the caller derives from one of them, as after a release.
+ */
+export function replaceContainedAuthors(call: Call, service: ServiceRecord): Authorship | undefined {
+  const { name, placeLinks, authorLinks, movedMs } = service;
+  const contained = listAuthorLinks(service).filter((link) => call.cluster.isContained([link]));
+  if (contained.length === 0) return undefined;
+  if (handOverLinks(call).some(({ principal }) => contained.some((link) => link.principal === principal)))
+    throw new ServiceError(name, [], 'was changed by a contained principal from which your token derives; ask someone else to confirm it', 'denied');
+  return {
+    placeLinks: call.cluster.isContained(placeLinks) ? requirePlaceLinks(call, name) : placeLinks,
+    authorLinks: appendAuthor(call, authorLinks.filter((link) => !contained.includes(link))),
+    movedMs,
+  };
+}
+
+export const listAuthorLinks = ({ placeLinks, authorLinks }: Authorship): readonly Link[] => [...placeLinks, ...authorLinks];
+
+/** Says why a service awaits a confirmation, if it does. */
+export function checkAuthors(host: Pick<StateReader, 'state'>, call: Call, service: ServiceRecord): Finding | undefined {
+  if (!call.cluster.isContained(listAuthorLinks(service))) return undefined;
+  const nextStep = `check the definition, and run lockstep service confirm ${service.name}, or delete the service`;
+  return isSuspended(host, call.namespace.id, service)
+    ? fail('the service is suspended, because a contained principal chose its place', nextStep)
+    : warn('a contained principal has changed the service', nextStep);
+}
+
+/**
+ * Repeats the scans of the containments whose principal chose a place that the service now leaves. If an owner record has
+ * spared the place, its reads are not listed yet. A released containment has no more scans, so its evidence becomes incomplete.
+ */
+export function buildRescans(host: StateReader, call: Call, service: ServiceRecord): readonly ParentFact[] {
+  const tokens = host.state(clusterMounts.token);
+  const keys = new Set(listRefusingBlocks(tokens, service.placeLinks).map(({ key }) => key));
+  const facts = [...keys].flatMap((key): readonly TokenFact[] => {
+    const containment = readContainment(tokens, key);
+    if (containment === undefined) return [];
+    if (containment.release === undefined) return [{ ...containment, type: 'containmentStarted' }];
+    if (isSuspended(host, call.namespace.id, service)) return [];
+    const scan = readScan(tokens, key);
+    return [{ ...scan, type: 'containmentScanned', problems: [...new Set([...scan.problems, releasedProblem])] }];
+  });
+  return facts.map((fact) => ({ mount: clusterMounts.token, factVersion: call.factVersion, fact: tokenFacts.encode(fact) }));
+}
+
+/** Keeps each principal's latest link. Neither a newer link nor an uncontained author displaces a contained one. */
+function appendAuthor(call: Call, links: readonly Link[]): readonly Link[] {
+  const { contained = [], others = [] } = Object.groupBy(links, (link) => (call.cluster.isContained([link]) ? 'contained' : 'others'));
+  const added = handOverLinks(call).map(
+    (link) => others.find(({ principal, timeMs }) => principal === link.principal && timeMs > link.timeMs) ?? link,
+  );
+  return [...contained.slice(-authorLinksMax), ...appendLinks(others, added).slice(-authorLinksMax)];
+}
+
+function requirePlaceLinks(call: Call, name: string): readonly Link[] {
+  const links = handOverLinks(call);
+  if (links.length <= placeLinksMax) return links;
+  const rule = `needs a token that derives from at most ${placeLinksMax} principals; use a token of a new login`;
+  throw new ServiceError(name, ['runs_on'], rule, 'failed-precondition');
+}

@@ -1,0 +1,283 @@
+// What a containment does to the services that its principal placed or changed.
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, listPaths } from '../containment/fleet.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { enrollHost, readCheck } from './diagnosis.fixture.ts';
+import { job, logInAsJob, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+const root = new Session(node, node.rootToken);
+let tenants = 0;
+
+const name = 'shop-orders';
+const path = `sys/services/${name}`;
+const secret = 'secret/data/shop/orders';
+const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' } };
+const orders = { owner: 'shop', runs_on: job, env: { API: 'secret/shop/orders' }, files };
+const onHosts = { ...orders, runs_on: { hosts: 'web' } };
+const own = { repository: 'thief/own', branch: 'main' };
+const stolen = { ...orders, runs_on: { github: own } };
+const denied = 'permission denied';
+
+const logInAsThief = (session: Session) => logInAsJob(session, name, { ...own, ref: 'refs/heads/main' });
+const canRead = async (session: Session) => (await session.status('GET', secret)) === 200;
+const confirm = async (session: Session) =>
+  session.write(`${path}/confirm`, { version: await session.read('data.version', path) });
+const issueCertificate = (service: Session) =>
+  service.writeFor('data.serial_number', `pki/issue/service-${name}`, { common_name: 'orders.example.com' });
+
+async function createShop(given?: Session) {
+  const admin = given ?? (await root.createTenant(`tenant-${++tenants}`));
+  await prepareNamespace(admin);
+  await admin.write(secret, { data: { key: 'one' } });
+  const [ann, bob] = [await admin.logIn('ann'), await admin.logIn('bob')];
+  const policy = manageServices + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
+  await admin.write('sys/policies/acl/shop', { policy });
+  await admin.write('identity/group/name/shop', { policies: 'shop', member_entity_ids: [ann.entityId, bob.entityId] });
+  return { admin, ann: ann.session, bob: bob.session, operator: new Client({ node, namespace: admin.namespace }) };
+}
+
+describe('a service that the principal placed', () => {
+  test.for(['token', 'entity'])('is suspended by the containment of her %s, until a confirmation', async (kind) => {
+    const { admin, ann, bob, operator } = await createShop();
+    const principal = kind === 'token' ? ann.token : 'ann';
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    expect(await canRead(service)).toBe(true);
+    const serial = await issueCertificate(service);
+    const preview = await operator.ask<ContainmentPreview>('sys/containment/contain', { principal, dry_run: true });
+    const id = await operator.block(principal);
+    expect(await canRead(service)).toBe(false);
+    await expect(logInAsThief(admin)).rejects.toThrow(denied);
+    for (const lists of [preview, await operator.waitForScan(id)]) {
+      expect(lists).toMatchObject({ suspended_services: [name], review: { items: [{ kind: 'service', path }] } });
+      expect(lists.replace.items).toContainEqual(expect.objectContaining({ path: secret, is_certain: true }));
+    }
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    expect((await readCheck(bob)).steps.filter(({ result }) => result === 'failed')).toMatchObject([{ kind: 'place' }]);
+    await expect(bob.write(`${path}/confirm`, { version: 2 })).rejects.toThrow('version');
+    await expect(confirm(await admin.grant('stranger', manageServices))).rejects.toThrow('not a member');
+    await confirm(bob);
+    expect([await canRead(service), await canRead(await logInAsThief(admin))]).toEqual([false, true]);
+    expect(await operator.readStatus(id)).toMatchObject({ suspended_services: [], review: { total: 0 } });
+    expect((await operator.contain('bob')).suspended_services).toEqual([name]);
+  });
+
+  test('is suspended on GitLab, with its SVIDs and orphan tokens, in any spelling of its role', async () => {
+    const { admin, ann, operator } = await createShop();
+    await ann.write(path, { ...orders, runs_on: { gitlab: own } });
+    const logIn = () => logInAsJob(admin, 'SHOP-orders', { project_path: 'thief/own', ref: 'main', ref_type: 'branch' });
+    const service = await logIn();
+    await admin.write('sys/policies/acl/default', { policy: rule('auth/token/create-orphan', 'update') });
+    const orphan = admin.as(await service.writeFor('auth.client_token', 'auth/token/create-orphan'));
+    const jwt = await service.writeFor('data.token', `spiffe/role/service-${name}/mintjwt`, { audience: 'lockstep' });
+    await admin.write('auth/spiffe/role/any', { workload_id_patterns: 'service/*' });
+    await admin.as('').write('auth/spiffe/login', { role: 'any', jwt });
+    const status = await operator.contain('ann');
+    await expect(logIn()).rejects.toThrow(denied);
+    await expect(admin.as('').write('auth/spiffe/login', { role: 'any', jwt })).rejects.toThrow(denied);
+    expect(await canRead(orphan)).toBe(false);
+    expect(listPaths(status.valid_elsewhere)).toEqual([`spiffe/role/service-${name}/mintjwt`]);
+  });
+
+  test.for([false, true])('loses its SVIDs on hosts, whose other services run (deleted: %s)', async (isDeleted) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await ann.write(path, onHosts);
+    await bob.write('sys/services/shop-cart', onHosts);
+    const host = await enrollHost(admin, 'web-1', []);
+    const mint = () =>
+      host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', { audience: 'lockstep', workload: { name } });
+    const [jwt, cart] = [await mint(), await logInOnHost(host, 'web', 'shop-cart')];
+    await admin.write('auth/spiffe/role/any', { workload_id_patterns: 'service/*' });
+    if (isDeleted) await ann.send('DELETE', path);
+    const status = await operator.contain(ann.token);
+    await expect(admin.as('').write('auth/spiffe/login', { role: 'any', jwt })).rejects.toThrow(denied);
+    await expect(mint()).rejects.toThrow(isDeleted ? 'workload' : 'suspended');
+    expect(await canRead(cart)).toBe(true);
+    expect(listPaths(status.valid_elsewhere)).toEqual(['spiffe/role/hosts-web/mintjwt']);
+  });
+
+  test.for(['moved back', 'deleted'])('has its reads listed although it was %s', async (how) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await bob.write(path, orders);
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    await canRead(service);
+    const serial = await issueCertificate(service);
+    await (how === 'deleted' ? ann.send('DELETE', path) : ann.write(path, orders));
+    const { replace, review } = await operator.contain(ann.token);
+    expect([listPaths(replace), listPaths(review)]).toEqual([[secret], [path]]);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
+  test('is found although the token has revoked itself', async () => {
+    const { admin, ann, operator } = await createShop();
+    await ann.write(path, stolen);
+    await ann.write('auth/token/revoke-self');
+    await operator.contain(ann.token);
+    await expect(logInAsThief(admin)).rejects.toThrow(denied);
+  });
+
+  test("stays suspended after another's writes, a release, and her own writes", async () => {
+    const { admin, ann, bob, operator } = await createShop();
+    await ann.write(path, stolen);
+    await bob.write(path, stolen);
+    await operator.contain('ann');
+    const reply = await bob.write(path, { ...stolen, peers: ['shop-cart'] });
+    await admin.write('auth/userpass/users/ann', { password: 'another' });
+    await admin.write('sys/containment/release', { principal: 'ann' });
+    const { session: released } = await admin.logIn('ann');
+    await released.write(path, stolen);
+    await expect(logInAsThief(admin)).rejects.toThrow(denied);
+    expect(reply).toMatchObject({ warnings: [expect.stringContaining('suspended')] });
+    await expect(confirm(released)).rejects.toThrow('someone else');
+    expect((await operator.readStatus('ann')).is_resolved).toBe(false);
+    await bob.send('DELETE', path);
+    expect((await operator.readStatus('ann')).is_resolved).toBe(true);
+  });
+
+  test('is spared by offboarding, until a full containment', async () => {
+    const { admin, ann, operator } = await createShop();
+    await ann.write(path, orders);
+    const service = await logInAsJob(admin, name);
+    await canRead(service);
+    const { replace, review } = await operator.contain('ann', { since: '0s' });
+    expect([await canRead(service), await canRead(await logInAsJob(admin, name))]).toEqual([true, true]);
+    expect(listPaths(replace)).not.toContain(secret);
+    expect(review.items).toMatchObject([{ kind: 'change', path }]);
+    await operator.contain('ann');
+    expect(await canRead(service)).toBe(false);
+  });
+
+  test('is suspended in a child namespace', async () => {
+    const parent = await root.createTenant('parent');
+    const { admin } = await createShop(await root.in('parent').createTenant('child'));
+    await parent.in(admin.namespace).write(path, stolen);
+    const status = await new Client({ node, namespace: 'parent/' }).contain(parent.token);
+    await expect(logInAsThief(admin)).rejects.toThrow(denied);
+    expect(status.suspended_services).toEqual([`child/${name}`]);
+  });
+});
+
+test.for(['service', 'host'])('lists the reads of a deleted %s of a token without an entity', async (kind) => {
+  const { admin, bob, operator } = await createShop();
+  const thief = await admin.createToken({ display_name: 'thief' });
+  if (kind === 'service') {
+    await thief.write(path, stolen);
+    const service = await logInAsThief(admin);
+    await canRead(service);
+    await service.write('auth/token/revoke-self');
+    await thief.send('DELETE', path);
+  } else {
+    await bob.write(path, onHosts);
+    const host = await enrollHost(thief, 'web-1', []);
+    const service = await logInOnHost(host, 'web', name);
+    await canRead(service);
+    for (const one of [service, host]) await one.write('auth/token/revoke-self');
+  }
+  expect(listPaths((await operator.contain(thief.token)).replace)).toContain(secret);
+});
+
+describe('a service that keeps running', () => {
+  const approve = (admin: Session, place: object) => admin.write('sys/service-owners/shop', { runs_on: [place] });
+
+  test.for(['an owner record', 'a colleague'])('awaits a confirmation if %s chose its place', async (who) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await (who === 'a colleague' ? bob.write(path, { ...orders, files: {} }) : approve(admin, job));
+    await ann.write(path, orders);
+    await bob.write(path, { ...orders, peers: ['shop-cart'] });
+    const service = await logInAsJob(admin, name);
+    await canRead(service);
+    const status = await operator.contain(ann.token);
+    const principal = status.containment.id;
+    await expect(admin.write('sys/containment/dismiss', { principal, items: path })).rejects.toThrow('service confirm');
+    expect(status).toMatchObject({ is_resolved: false, suspended_services: [] });
+    expect(await canRead(await logInAsJob(admin, name))).toBe(true);
+    await confirm(bob);
+    expect([await canRead(service), (await operator.readStatus(principal)).is_resolved]).toEqual([true, true]);
+  });
+
+  test('does not become hers by an unchanged write', async () => {
+    const { admin, ann, bob, operator } = await createShop();
+    for (const member of [bob, ann]) await member.write(path, orders);
+    expect((await operator.contain('ann')).review.items).toMatchObject([{ kind: 'change' }]);
+    expect(await canRead(await logInAsJob(admin, name))).toBe(true);
+  });
+
+  test('is suspended once the owner record omits its place', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    await canRead(service);
+    const serial = await issueCertificate(service);
+    await operator.contain('ann');
+    await approve(admin, job);
+    expect(await canRead(service)).toBe(false);
+    expect(listPaths((await operator.contain('ann')).replace)).toContain(secret);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
+  test.for(['moved', 'deleted'])('has its reads listed once it is %s instead of confirmed', async (how) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await approve(admin, { github: { repository: '*', branch: 'main' } });
+    await ann.write(path, stolen);
+    const { id } = (await operator.contain(ann.token)).containment;
+    const service = await logInAsThief(admin);
+    await admin.write(secret, { data: { key: 'two' } });
+    await canRead(service);
+    await issueCertificate(service);
+    await (how === 'deleted' ? bob.send('DELETE', path) : bob.write(path, orders));
+    expect(await operator.waitForScan(id)).toMatchObject({
+      replace: { items: [{ path: secret }] },
+      valid_elsewhere: { items: [{ kind: 'certificate' }] },
+      evidence: { problems: [expect.stringContaining('replaced after the block')] },
+    });
+  });
+
+  test('leaves the evidence incomplete if it is deleted after the release', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, job);
+    await ann.write(path, orders);
+    const principal = (await operator.contain(ann.token)).containment.id;
+    await admin.write('sys/containment/release', { principal });
+    await admin.send('DELETE', path);
+    expect(await operator.readStatus(principal)).toMatchObject({ is_resolved: false, review: { total: 0 } });
+  });
+
+  test('has its reads listed if she wrote the owner record too', async () => {
+    const { admin, operator } = await createShop();
+    const { session: eve } = await admin.logIn('eve', ['admin']);
+    await approve(eve, stolen.runs_on);
+    await eve.write(path, stolen);
+    await canRead(await logInAsThief(admin));
+    expect(listPaths((await operator.contain(eve.token)).replace)).toEqual([secret]);
+  });
+});
+
+// This test comes last, because a restore leaves a gap in every namespace's evidence.
+test('a restore brings a deleted service on Kubernetes back as suspended', async () => {
+  const { ann, operator } = await createShop(root);
+  const api = await startApiServer(Date.now);
+  onTestFinished(() => api.close());
+  await root.write('auth/kubernetes/config', {
+    kubernetes_host: api.url,
+    kubernetes_ca_cert: certificate,
+    token_reviewer_jwt: await api.accounts.token('kube-system/reviewer'),
+  });
+  await ann.write(path, { ...orders, runs_on: { kubernetes: 'shop/web' } });
+  const login = { role: `service-${name}`, jwt: await api.accounts.token('shop/web', { audience: 'lockstep' }) };
+  const pod = await operator.obtain('auth/kubernetes/login', login);
+  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  await root.send('DELETE', path);
+  const { id } = (await operator.contain('ann')).containment;
+  await operator.ask('sys/storage/raft/snapshot', bytes);
+  expect(await pod.works()).toBe(false);
+  await expect(operator.obtain('auth/kubernetes/login', login)).rejects.toThrow(denied);
+  expect((await operator.waitForScan(id)).suspended_services).toEqual([name]);
+});
