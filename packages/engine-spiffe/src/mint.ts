@@ -25,7 +25,8 @@ import { verifyCsr } from '@lockstep/x509/verify-csr';
 import {
   appendLinks,
   createLink,
-  derivePrincipal, prependLinks,
+  derivePrincipal,
+  prependLinks,
   type ProvenanceBinding,
   provenanceClaim,
 } from '@lockstep/contract/provenance';
@@ -197,7 +198,8 @@ function signProvenance(
   const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), terms.logTimeMs);
   if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
   const placed = call.cluster.listServiceLinks(spiffeId);
-  if (call.cluster.isContained(placed)) throw new LockstepError('denied', `permission denied: the service of ${spiffeId} is suspended`);
+  if (call.cluster.isContained(placed))
+    throw new LockstepError('denied', `permission denied: the service of ${spiffeId} is suspended`);
   return call.cluster.signProvenance(prependLinks(placed, appendLinks(terms.links, [own])), binding);
 }
 

@@ -3,6 +3,7 @@ import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 
 const derived = [{ mount: 'recorded', path: 'roles/service-kept', copyJson: '{"ttl":60}' }];
+const links = [{ principal: ':e:recorded', timeMs: 2, isHandedOver: true, series: '' }];
 const service = {
   definitionJson: '{"owner":"shop","runs_on":{"hosts":"kept"}}',
   deliveryJson: '{"env":{},"files":{},"spiffe":null}',
@@ -13,6 +14,9 @@ const service = {
   watched: [{ apiPath: 'kv/shop', isListable: true }],
   loginMount: 'recorded',
   pkiMounts: ['pki/'],
+  placeLinks: links,
+  authorLinks: links,
+  movedMs: 2,
 };
 
 const facts: readonly ServiceFact[] = [
@@ -31,6 +35,6 @@ const facts: readonly ServiceFact[] = [
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
 export const serviceScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
   mount: rootNamespaceMounts.service,
-  factVersion: 8,
+  factVersion: 9,
   fact: serviceFacts.encode(fact),
 }));

@@ -71,7 +71,8 @@ describe('a service that the principal placed', () => {
   test('is suspended on GitLab, with its SVIDs and orphan tokens, in any spelling of its role', async () => {
     const { admin, ann, operator } = await createShop();
     await ann.write(path, { ...orders, runs_on: { gitlab: own } });
-    const logIn = () => logInAsJob(admin, 'SHOP-orders', { project_path: 'thief/own', ref: 'main', ref_type: 'branch' });
+    const logIn = () =>
+      logInAsJob(admin, 'SHOP-orders', { project_path: 'thief/own', ref: 'main', ref_type: 'branch' });
     const service = await logIn();
     await admin.write('sys/policies/acl/default', { policy: rule('auth/token/create-orphan', 'update') });
     const orphan = admin.as(await service.writeFor('auth.client_token', 'auth/token/create-orphan'));

@@ -7,7 +7,7 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { formatCredentialCounts, formatPreview, formatStatus } from './format-status.ts';
+import { formatCredentialCounts, formatPreview, formatStatus, listSuspended } from './format-status.ts';
 import { readPreview, readStatus, sendAction } from './requests.ts';
 
 export interface ContainOptions extends Pick<ContainRequest, 'since' | 'reason' | 'force'> {
@@ -55,7 +55,7 @@ async function confirmHandovers({ api, terminal }: CommandSession, request: Cont
     if (!(error instanceof CliError) || !isTransient(error)) throw error;
     throw new CliError(error.exitCode, error.message, 'Nothing is blocked. To block without a preview, pass --yes.');
   });
-  const { suspended_services: services = [], handed_over_count: count } = preview;
+  const [services, count] = [listSuspended(preview), preview.handed_over_count];
   const actions = [
     ...(services.length === 0 ? [] : [`suspend ${formatCount(services.length, 'service')}`]),
     ...(count === 0 ? [] : [`revoke ${formatCount(count, 'credential')} that others may be using`]),
@@ -63,10 +63,7 @@ async function confirmHandovers({ api, terminal }: CommandSession, request: Cont
   // The server refuses to block the caller, so a question would be pointless.
   if (actions.length === 0 || (preview.blocks_caller && request.force !== true)) return;
   terminal.printError(`${formatPreview(preview, tableRowsDefault)}\n`);
-  await requireConfirmation(
-    terminal,
-    actions.join(', and '),
-  );
+  await requireConfirmation(terminal, actions.join(', and '));
 }
 
 /** Does the steps after the block, and returns what has failed. */

@@ -47,7 +47,10 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
 }
 
 /** A server of an earlier version omits the list. */
-function formatSuspended(title: string, { suspended_services: names = [] }: Partial<ContainmentLists>): string {
+export const listSuspended = (lists: Partial<ContainmentLists>): readonly string[] => lists.suspended_services ?? [];
+
+function formatSuspended(title: string, lists: ContainmentLists): string {
+  const names = listSuspended(lists);
   return names.length === 0 ? '' : `${title}: ${names.join(', ')}`;
 }
 

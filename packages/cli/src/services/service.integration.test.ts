@@ -253,7 +253,9 @@ test('contain names the services that it suspends first, and confirm resumes the
   const admin = await root.createTenant('contained');
   await createShop(admin);
   const run = (command: string, rest: string) => lockstep(`${command} -namespace=contained ${rest}`, admin);
-  expect((await run('contain', 'member-of-shop')).err).toMatch(/^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s);
+  expect((await run('contain', 'member-of-shop')).err).toMatch(
+    /^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s,
+  );
   expect((await run('contain', '-yes member-of-shop')).out).toContain('Suspended services: shop-orders');
   expect((await run('service confirm', 'shop-orders')).err).toMatch(/github acme\/shop.*was not confirmed/s);
   await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');

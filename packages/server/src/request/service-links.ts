@@ -52,7 +52,14 @@ export function hasSuspendedServiceLink(host: Reader, links: readonly Link[]): b
 export function isSuspended(host: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
   const tokens = host.state(clusterMounts.token);
   // The first test is cheap, and almost always false.
-  return isBlocked(tokens, () => service.placeLinks) && isBlocked(tokens, () => listServiceLinks(host, namespace, service));
+  return (
+    isBlocked(tokens, () => service.placeLinks) && isBlocked(tokens, () => listServiceLinks(host, namespace, service))
+  );
+}
+
+/** Returns the links of everyone who placed or changed a service. It awaits a confirmation while one is blocked. */
+export function listAuthorLinks({ placeLinks, authorLinks }: ServiceRecord): readonly Link[] {
+  return [...placeLinks, ...authorLinks];
 }
 
 export function findService(host: Reader, namespace: NamespaceId, name: string): ServiceRecord | undefined {

@@ -22,7 +22,9 @@ export function refusesLink({ sparedUntilMs, releasedMs }: Block, { isHandedOver
 
 /** Reports whether a containment, which need not be stored yet, refuses one of the links. */
 export function refusesLinks(containment: Containment, links: readonly Link[]): boolean {
-  return links.some((link) => containment.principals.includes(link.principal) && refusesLink(toBlock(containment), link));
+  return links.some(
+    (link) => containment.principals.includes(link.principal) && refusesLink(toBlock(containment), link),
+  );
 }
 
 /** Returns the stored blocks that refuse one of the links. */

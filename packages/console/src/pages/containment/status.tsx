@@ -208,7 +208,9 @@ function Lists({ status, onChange }: StatusProps): JSX.Element {
       <RemainingLists
         lists={status}
         readFrom={readFrom}
-        actions={{ Action: ({ id, kind, namespace, path }) => (kind === 'service' ? null : renderDismiss(id, namespace + path)) }}
+        actions={{
+          Action: ({ id, kind, namespace, path }) => (kind === 'service' ? null : renderDismiss(id, namespace + path)),
+        }}
       />
       <CredentialTable title="Spared" list={status.spared} />
       <PagedTable

@@ -71,7 +71,8 @@ export async function* scanTokens(
   for await (const key of scanKeys(state, prefix)) {
     requireActive(call);
     const token = readTokenRecordByAccessor(state, scope.id, key.slice(prefix.length));
-    if (token !== undefined) yield { kind: 'token', scope, token, links: resolveServiceLinks(host, readTokenLinks(state, token)) };
+    if (token !== undefined)
+      yield { kind: 'token', scope, token, links: resolveServiceLinks(host, readTokenLinks(state, token)) };
   }
 }
 
@@ -84,7 +85,8 @@ export async function* scanLeases(
   for await (const key of scanKeys(state, leasePrefix)) {
     requireActive(call);
     const lease = readLease(state, key.slice(leasePrefix.length));
-    if (lease !== undefined) yield { kind: 'lease', scope, lease, links: resolveServiceLinks(host, readLeaseLinks(host, lease)) };
+    if (lease !== undefined)
+      yield { kind: 'lease', scope, lease, links: resolveServiceLinks(host, readLeaseLinks(host, lease)) };
   }
 }
 
@@ -105,7 +107,11 @@ export async function* scanMount(
 }
 
 /** Yields the services of a namespace and its descendants. */
-export async function* scanServices(host: StateReader, call: ScanCall, top: Scope): AsyncGenerator<{ readonly scope: Scope; readonly service: ServiceRecord }> {
+export async function* scanServices(
+  host: StateReader,
+  call: ScanCall,
+  top: Scope,
+): AsyncGenerator<{ readonly scope: Scope; readonly service: ServiceRecord }> {
   for await (const scope of scanScopes(host, top)) {
     const state = getScanState(host, scope.mounts.service);
     if (state.get(serviceCountKey) === undefined) continue;

@@ -81,7 +81,10 @@ export async function previewContainment(
   const { kind, name, entity_id, entity_name } = formatContainment(host, call, containment);
   const ending = toCredentialList(tally.ending);
   // Only a stored block makes the item of a service open.
-  const open = new Set([...items.filter((item) => item.kind === 'service'), ...(await filterOpenItems(host, call, items))]);
+  const open = new Set([
+    ...items.filter((item) => item.kind === 'service'),
+    ...(await filterOpenItems(host, call, items)),
+  ]);
   return {
     principal: { kind, name, entity_id, entity_name },
     suspended_services: await listSuspendedServices(host, call, containment, items),

@@ -81,7 +81,8 @@ interface Candidate {
 }
 
 /** Matches the requests with whose result a client can become another caller. */
-const derivingPathPattern = /(?:^auth\/token\/create|^sys\/services\/|^sys\/hosts\/.*\/invite$|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
+const derivingPathPattern =
+  /(?:^auth\/token\/create|^sys\/services\/|^sys\/hosts\/.*\/invite$|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
 
 class ItemFinder {
   readonly #search: ItemSearch;
@@ -111,7 +112,8 @@ class ItemFinder {
     const { host, call, tally } = this.#search;
     const { containment, scope } = tally;
     for (const item of listLoginItems(host, scope, containment)) this.#add(item);
-    for await (const one of this.#services.scanUnconfirmed(call, scope)) this.#add(this.#createServiceItem(one.scope, one.name));
+    for await (const one of this.#services.scanUnconfirmed(call, scope))
+      this.#add(this.#createServiceItem(one.scope, one.name));
     const linked = toLinkedEntities(containment.principals.map((principal) => createLink(principal, 0)));
     const entityIds = new Set(
       [containment.entityId, ...linked.map(({ entityId }) => entityId)].filter((id) => id !== ''),
@@ -349,7 +351,11 @@ class ItemFinder {
       }
   }
 
-  #addExposure(candidate: Candidate, use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>, recorded?: FoundUse): void {
+  #addExposure(
+    candidate: Candidate,
+    use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>,
+    recorded?: FoundUse,
+  ): void {
     const { host, call, tally } = this.#search;
     const untilMs = recorded?.isUnlinked ? call.now : this.#search.untilMs;
     const { mount, exposure, name, path } = candidate;

@@ -60,7 +60,10 @@ export async function dismissItems(
         `has a path of several items at index ${at}; use one of ${matches.map(({ id, kind }) => `${id} (${kind})`).join(', ')}`,
       );
     if (matches[0]?.kind === 'service')
-      throw fieldError('items', `has a service at index ${at}; run lockstep service confirm ${matches[0].name}, or delete the service`);
+      throw fieldError(
+        'items',
+        `has a service at index ${at}; run lockstep service confirm ${matches[0].name}, or delete the service`,
+      );
     return matches;
   });
   const dismissal = { dismissedMs: call.now, dismissedBy: describeOperator(call), reason };

@@ -6,16 +6,15 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { getOwnerRecordPath, getServicePath, getServicePolicyName } from '@lockstep/service/names';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../apply/services/records.ts';
 import { useResolutionMs } from '../../apply/uses/limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { findScope, getRoutingState, type Scope } from '../../request/scope.ts';
-import { listServiceLinks } from '../../request/service-links.ts';
+import { listAuthorLinks, listServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanServices } from '../access/credentials.ts';
 import { iterateCallers, iterateUsesBelow, iterateUsesOfCaller, type Use } from '../access/uses/read-uses.ts';
-import { listAuthorLinks } from '../services/authorship.ts';
-import { toStoredService } from '../services/read-services.ts';
 import { getStore } from './store.ts';
 
 /** Collects the services that a principal wrote, from their records and from its uses. */
@@ -32,7 +31,10 @@ export class WrittenServices {
   }
 
   /** Yields the services of a namespace and its descendants that await a confirmation. */
-  async *scanUnconfirmed(call: Pick<Call, 'now' | 'signal'>, top: Scope): AsyncGenerator<{ readonly scope: Scope; readonly name: string }> {
+  async *scanUnconfirmed(
+    call: Pick<Call, 'now' | 'signal'>,
+    top: Scope,
+  ): AsyncGenerator<{ readonly scope: Scope; readonly name: string }> {
     for await (const { scope, service } of scanServices(this.#host, call, top)) {
       if (!refusesLinks(this.#containment, listAuthorLinks(service))) continue;
       this.#add(scope, service.name);
@@ -78,20 +80,25 @@ export class WrittenServices {
   }
 
   /** Selects the services whose place nobody else has approved, or can still review. The host group `*` is unknown. */
-  async #selectExposed(scope: Scope, fromMs: number): Promise<readonly { readonly name: string; readonly group?: string }[]> {
+  async #selectExposed(
+    scope: Scope,
+    fromMs: number,
+  ): Promise<readonly { readonly name: string; readonly group?: string }[]> {
     const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
       const service = readServiceRecord(getScanState(this.#host, scope.mounts.service), name);
       if (service === undefined || service.placeLinks.length === 0 || service.movedMs > Math.max(0, fromMs))
         return { name, group: '*' };
       if (!this.#isUnapproved(scope.id, service)) return [];
-      const place = toStoredService(service).definition.runs_on;
+      const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
       return 'hosts' in place ? { name, group: place.hosts } : { name };
     });
     return exposed.flat();
   }
 
   #isUnapproved(namespace: NamespaceId, service: ServiceRecord): boolean {
-    const links = this.#selfApproved.has(namespace) ? service.placeLinks : listServiceLinks(this.#host, namespace, service);
+    const links = this.#selfApproved.has(namespace)
+      ? service.placeLinks
+      : listServiceLinks(this.#host, namespace, service);
     return refusesLinks(this.#containment, links);
   }
 
@@ -101,7 +108,10 @@ export class WrittenServices {
 }
 
 /** Returns the fields of a service's item. Its revision names the containment. */
-export function describeService({ key, blockedMs }: Containment, name: string): Pick<ContainmentItem, 'kind' | 'name' | 'path' | 'revision' | 'isCertain' | 'blockedMs'> {
+export function describeService(
+  { key, blockedMs }: Containment,
+  name: string,
+): Pick<ContainmentItem, 'kind' | 'name' | 'path' | 'revision' | 'isCertain' | 'blockedMs'> {
   return { kind: 'service', name, path: getServicePath(name), revision: key, isCertain: true, blockedMs };
 }
 
@@ -113,16 +123,25 @@ export function isUnconfirmed(host: StateReader, item: ContainmentItem): boolean
 }
 
 /** Returns the services among `items` that a containment suspends, relative to the call's namespace. */
-export async function listSuspendedServices(host: StateReader, call: Call, containment: Containment, items: readonly ContainmentItem[]): Promise<readonly string[]> {
+export async function listSuspendedServices(
+  host: StateReader,
+  call: Call,
+  containment: Containment,
+  items: readonly ContainmentItem[],
+): Promise<readonly string[]> {
   const names = await mapYielding(items, (item) => {
     const found = item.kind === 'service' ? findItemService(host, item) : undefined;
-    if (found === undefined || !refusesLinks(containment, listServiceLinks(host, found.scope.id, found.service))) return [];
+    if (found === undefined || !refusesLinks(containment, listServiceLinks(host, found.scope.id, found.service)))
+      return [];
     return found.scope.path.slice(call.namespace.path.length) + item.name;
   });
   return names.flat().sort();
 }
 
-function findItemService(host: StateReader, { namespace, name }: ContainmentItem): { readonly scope: Scope; readonly service: ServiceRecord } | undefined {
+function findItemService(
+  host: StateReader,
+  { namespace, name }: ContainmentItem,
+): { readonly scope: Scope; readonly service: ServiceRecord } | undefined {
   const scope = findScope(host, NamespaceId(namespace));
   const service = scope && readServiceRecord(getScanState(host, scope.mounts.service), name);
   return scope && service && { scope, service };

@@ -59,7 +59,10 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'replace',
     'Replace or delete the login credential. If another system manages it, do so there, and dismiss this item.',
   ],
-  service: ['review', 'Check its definition, undo what is hostile, and run `lockstep service confirm NAME`; or delete the service.'],
+  service: [
+    'review',
+    'Check its definition, undo what is hostile, and run `lockstep service confirm NAME`; or delete the service.',
+  ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };
 

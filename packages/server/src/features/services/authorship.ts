@@ -13,7 +13,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
-import { isSuspended } from '../../request/service-links.ts';
+import { isSuspended, listAuthorLinks } from '../../request/service-links.ts';
 import { fail, type Finding, warn } from './diagnosis/step.ts';
 
 export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'movedMs'>;
@@ -49,18 +49,28 @@ export function replaceContainedAuthors(call: Call, service: ServiceRecord): Aut
   const contained = listAuthorLinks(service).filter((link) => call.cluster.isContained([link]));
   if (contained.length === 0) return undefined;
   if (handOverLinks(call).some(({ principal }) => contained.some((link) => link.principal === principal)))
-    throw new ServiceError(name, [], 'was changed by a contained principal from which your token derives; ask someone else to confirm it', 'denied');
+    throw new ServiceError(
+      name,
+      [],
+      'was changed by a contained principal from which your token derives; ask someone else to confirm it',
+      'denied',
+    );
   return {
     placeLinks: call.cluster.isContained(placeLinks) ? requirePlaceLinks(call, name) : placeLinks,
-    authorLinks: appendAuthor(call, authorLinks.filter((link) => !contained.includes(link))),
+    authorLinks: appendAuthor(
+      call,
+      authorLinks.filter((link) => !contained.includes(link)),
+    ),
     movedMs,
   };
 }
 
-export const listAuthorLinks = ({ placeLinks, authorLinks }: Authorship): readonly Link[] => [...placeLinks, ...authorLinks];
-
 /** Says why a service awaits a confirmation, if it does. */
-export function checkAuthors(host: Pick<StateReader, 'state'>, call: Call, service: ServiceRecord): Finding | undefined {
+export function checkAuthors(
+  host: Pick<StateReader, 'state'>,
+  call: Call,
+  service: ServiceRecord,
+): Finding | undefined {
   if (!call.cluster.isContained(listAuthorLinks(service))) return undefined;
   const nextStep = `check the definition, and run lockstep service confirm ${service.name}, or delete the service`;
   return isSuspended(host, call.namespace.id, service)
@@ -83,12 +93,18 @@ export function buildRescans(host: StateReader, call: Call, service: ServiceReco
     const scan = readScan(tokens, key);
     return [{ ...scan, type: 'containmentScanned', problems: [...new Set([...scan.problems, releasedProblem])] }];
   });
-  return facts.map((fact) => ({ mount: clusterMounts.token, factVersion: call.factVersion, fact: tokenFacts.encode(fact) }));
+  return facts.map((fact) => ({
+    mount: clusterMounts.token,
+    factVersion: call.factVersion,
+    fact: tokenFacts.encode(fact),
+  }));
 }
 
 /** Keeps each principal's latest link. Neither a newer link nor an uncontained author displaces a contained one. */
 function appendAuthor(call: Call, links: readonly Link[]): readonly Link[] {
-  const { contained = [], others = [] } = Object.groupBy(links, (link) => (call.cluster.isContained([link]) ? 'contained' : 'others'));
+  const { contained = [], others = [] } = Object.groupBy(links, (link) =>
+    call.cluster.isContained([link]) ? 'contained' : 'others',
+  );
   const added = handOverLinks(call).map(
     (link) => others.find(({ principal, timeMs }) => principal === link.principal && timeMs > link.timeMs) ?? link,
   );

@@ -1,7 +1,15 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
-import { bodyField, booleanField, integerField, listField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
+import {
+  bodyField,
+  booleanField,
+  integerField,
+  listField,
+  objectField,
+  refuseNulls,
+  textField,
+} from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { peersMax } from '@lockstep/service/limits';
 import { parseDefinition } from '@lockstep/service/parse-definition';
@@ -66,7 +74,10 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
       operation: 'write',
       path: 'services/:name/confirm',
       summary: "Confirm a contained principal's changes to a service, and end its suspension",
-      fields: { name, version: integerField({ description: 'Version of the definition that was reviewed', required: true }) },
+      fields: {
+        name,
+        version: integerField({ description: 'Version of the definition that was reviewed', required: true }),
+      },
       handle: (call, fields) => confirmService(host, call, fields.name, fields.version),
     }),
     route({

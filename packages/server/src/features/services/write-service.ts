@@ -83,14 +83,25 @@ export async function writeService(
  *
  * @param version - The version that the caller has reviewed.
  */
-export async function confirmService(host: Host, call: Call, name: string, version: number): Promise<Decision<ServiceFact>> {
+export async function confirmService(
+  host: Host,
+  call: Call,
+  name: string,
+  version: number,
+): Promise<Decision<ServiceFact>> {
   const requests = new NestedRequests(host, call);
   const service = requireService(host, requests.scope, name);
   requireMembership(host, call, name, service.definition.owner);
   if (version !== service.version)
-    throw new ServiceError(name, [], `has version ${service.version}, not ${version}; review it again`, 'failed-precondition');
+    throw new ServiceError(
+      name,
+      [],
+      `has version ${service.version}, not ${version}; review it again`,
+      'failed-precondition',
+    );
   const authorship = replaceContainedAuthors(call, service);
-  if (authorship === undefined) return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
+  if (authorship === undefined)
+    return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
   await expandIfAllowed(requests, parseDefinition(name, service.definition));
   // A token with only a link to the service would become valid again.
   const revocations = isSuspended(host, requests.scope.id, service) ? [buildRevocation(service)] : [];
