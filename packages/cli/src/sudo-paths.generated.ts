@@ -156,6 +156,8 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/seal'],
   ['write', 'sys/seals/{name}'],
   ['delete', 'sys/seals/{name}'],
+  ['write', 'sys/service-owners/{name}'],
+  ['delete', 'sys/service-owners/{name}'],
   ['write', 'sys/step-down'],
   ['write', 'sys/storage/raft/autopilot/configuration'],
   ['write', 'sys/storage/raft/bootstrap'],

@@ -47,7 +47,11 @@ export function normalizeList(value: Json | undefined): readonly string[] {
 /** Normalizes a list's element. The order of an object's keys does not matter. */
 function normalizeElement(value: Json): string {
   return isJsonObject(value)
-    ? JSON.stringify(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+    ? JSON.stringify(
+        Object.entries(value)
+          .sort(([a], [b]) => (a < b ? -1 : 1))
+          .map(([key, item]) => [key, normalizeElement(item ?? null)]),
+      )
     : normalizeText(value);
 }
 

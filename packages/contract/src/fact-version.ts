@@ -11,7 +11,7 @@ export const newestFactVersion = 9;
 /** The fact version that introduced services and enrolled hosts. */
 export const serviceFactVersion = 8;
 
-/** The fact version that introduced owner records. */
+/** The fact version that introduced owner records, and the retained edits of derived objects. */
 export const serviceOwnerFactVersion = 9;
 
 /** The oldest fact version that this build reads. A node refuses a state or a saved snapshot below it. */

@@ -65,11 +65,15 @@ export const getCompleteData = ({ kind, data }: Pick<DerivedObject, 'kind' | 'da
 
 /** Returns the names of the fields in which the response of a read differs from the object. */
 export function listEditedFields(object: Pick<DerivedObject, 'kind' | 'data'>, stored: JsonObject): readonly string[] {
-  return Object.entries(getCompleteData(object))
+  return listDifferentFields(getCompleteData(object), stored);
+}
+
+export function listDifferentFields(data: JsonObject, stored: JsonObject): readonly string[] {
+  return Object.entries(data)
     .filter(([name, value]) => !(isEmpty(value) && isEmpty(stored[name])) && !isDeepStrictEqual(value, stored[name]))
     .map(([name]) => name);
 }
 
 /** Like Vault, a read returns some empty lists as null, and omits some empty fields. */
-const isEmpty = (value: Json | undefined): boolean =>
+export const isEmpty = (value: Json | undefined): boolean =>
   typeof value === 'object' && value !== null ? Object.keys(value).length === 0 : !value;

@@ -16,6 +16,8 @@ export const peersMax = 256;
 export const ownerPlacesMax = 256;
 /** Maximum size of those entries in JSON, which bounds the time to parse them. */
 export const ownerPlacesBytesMax: number = 32 * 1024;
+/** Maximum groups with an owner record for a caller who names another owner. The write compiles the ACL of each. */
+export const recordedGroupsPerCallerMax = 16;
 /** Maximum services of a host group, which is the size of `allowed_workloads` in a SPIFFE role. */
 export const servicesPerHostGroupMax = 256;
 /** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */

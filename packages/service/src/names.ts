@@ -12,6 +12,9 @@ export const loginAudience = 'lockstep';
 export const servicePolicyPrefix = 'service/';
 export const serviceRolePrefix = 'service-';
 
+/** Starts the alias of a service's entity in a Kubernetes or JWT mount. No other login may use such an alias. */
+export const serviceAliasPrefix = 'lockstep-service:';
+
 export const getServicePolicyName = (service: string): string => servicePolicyPrefix + service;
 
 /** Returns the name of a service's login role, SPIFFE role and PKI roles. */
@@ -43,7 +46,9 @@ export function requireName(field: string, name: string): string {
 }
 
 /** Has no character with a meaning in a policy's path, in HCL or in a URL. */
-export const pathPattern: RegExp = new RegExp(`^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$))[\\w.@=:~-]+(/[\\w.@=:~-]+)*$`);
+export const pathPattern: RegExp = new RegExp(
+  `^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$))[\\w.@=:~-]+(/[\\w.@=:~-]+)*$`,
+);
 
 /** Describes {@link pathPattern}. */
 export const pathRule: string = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;

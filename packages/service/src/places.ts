@@ -67,7 +67,9 @@ export function parseAllowedPlaces(entries: readonly unknown[]): readonly Servic
     const list = parseJsonSettings({ runs_on: JSON.parse(text) }).get('runs_on');
     return list.asOptionalList().map((entry) => parsePlace(entry, wildcardSyntax));
   } catch (error) {
-    throw error instanceof ConfigError ? new LockstepError('invalid-input', error.message, { field: 'runs_on' }) : error;
+    throw error instanceof ConfigError
+      ? new LockstepError('invalid-input', error.message, { field: 'runs_on' })
+      : error;
   }
 }
 

@@ -1,13 +1,9 @@
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { DerReader } from '@lockstep/x509/der-reader';
-import { getExtensionValue, readKeyUsage } from '@lockstep/x509/extensions';
-import * as oids from '@lockstep/x509/oids';
+import { readKeyUsage } from '@lockstep/x509/extensions';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
-import {
-  type PathValidationCertificate,
-  parseCertificateForPathValidation,
-} from '@lockstep/x509/path/path-certificate';
+import { parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
+import { readUris } from '@lockstep/x509/uri-names';
 import type { TrustBundle } from './bundle.ts';
 import { parseSpiffeId, type SpiffeId } from './spiffe-id.ts';
 
@@ -42,7 +38,7 @@ export function verifyX509Svid(
   if (leaf.isAuthority || usages.includes('certsign') || usages.includes('crlsign'))
     throw invalid('is a CA certificate, not a leaf');
   if (!usages.includes('digitalsignature')) throw invalid('lacks the key usage digitalSignature');
-  const [uri = '', ...others] = readUris(leaf);
+  const [uri = '', ...others] = readUris(leaf, field);
   const id = parseSpiffeId(uri);
   if (id === undefined || others.length > 0) throw invalid('must have exactly one URI, a SPIFFE ID with a path');
   if (id.trustDomain !== trustDomain) throw invalid(`is not of the trust domain ${trustDomain}`);
@@ -57,15 +53,3 @@ export function verifyX509Svid(
 
 const field = 'X.509-SVID';
 const invalid = (reason: string): LockstepError => new LockstepError('invalid-input', `the ${field} ${reason}`);
-const uriTag = 0x86;
-
-/** Returns the URIs among the alternative names. Unlike `generalNames`, they keep their case. */
-function readUris({ extensions }: PathValidationCertificate): readonly string[] {
-  const extension = extensions.find(({ id }) => oids.subjectAltName.equals(id));
-  if (extension === undefined) return [];
-  return new DerReader(getExtensionValue(extension), field)
-    .enter(0x30)
-    .readAll((names) => names.any())
-    .filter(({ tag }) => tag === uriTag)
-    .map(({ content }) => Buffer.from(content).toString('latin1'));
-}

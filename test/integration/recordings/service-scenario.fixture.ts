@@ -28,9 +28,18 @@ const facts: readonly ServiceFact[] = [
   { type: 'revocationExpired', name: 'gone' },
 ];
 
+const ownerFacts: readonly ServiceFact[] = [
+  ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
+    { type: 'ownerWritten', name, groupId: name, placesJson: '[{"hosts":"web"}]' },
+    { type: 'editsRetained', key: name, editsJson: '{"restrictions":{"ttl":60},"otherFields":[]}' },
+  ]),
+  { type: 'ownerDeleted', name: 'gone' },
+  { type: 'editsRetained', key: 'gone', editsJson: '' },
+];
+
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
-export const serviceScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
+export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts].map((fact) => ({
   mount: rootNamespaceMounts.service,
-  factVersion: 8,
+  factVersion: ownerFacts.includes(fact) ? 9 : 8,
   fact: serviceFacts.encode(fact),
 }));

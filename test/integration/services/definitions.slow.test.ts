@@ -124,7 +124,7 @@ test('only the declared branch of a repository logs in', async () => {
 
 describe('a repeated write', () => {
   test.each([{ hosts: 'web' }, job, { kubernetes: 'shop/orders' }])(
-    'records nothing, and undoes edits, on %j',
+    'records nothing, and undoes edits only with sudo, on %j',
     async (place) => {
       const { admin, team } = await createShop();
       const definition = { ...orders, runs_on: place };
@@ -140,7 +140,7 @@ describe('a repeated write', () => {
       const edits = {
         policy: rule('*', 'read'),
         token_policies: ['admin'],
-        token_period: 60,
+        token_period: 7_200,
         groups_claim: 'groups',
         claim_mappings: { a: 'b' },
         bound_claims_type: 'glob',
@@ -148,11 +148,10 @@ describe('a repeated write', () => {
         dns_names: ['a.example.com'],
         allow_any_name: true,
       };
-      // A group's AppRole keeps restrictions.
-      const restricted = { ...edits, token_bound_cidrs: ['127.0.0.0/8'] };
-      for (const one of objects) await admin.write(one, one.startsWith('auth/approle/') ? edits : restricted);
+      for (const one of objects) await admin.write(one, edits);
+      await team.write(path, definition);
       expect(await listDrift(admin)).toHaveLength(objects.length);
-      expect(getAt(await team.write(path, definition), 'data')).toEqual(first);
+      expect(getAt(await admin.write(path, definition), 'data')).toEqual(first);
       expect(await readAll()).toEqual(before);
       await admin.send('DELETE', 'sys/policies/acl/service/shop-orders');
       expect(await listDrift(admin)).toContainEqual(expect.stringMatching(/^derived: .* is missing/));

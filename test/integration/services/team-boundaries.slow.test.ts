@@ -32,7 +32,7 @@ test('the branch "Main" does not obtain the entity of the branch "main"', async 
     return await logInAsJob(admin, 'shop-orders', { repository: 'acme/shop', ref, sub: `repo:acme/shop:ref:${ref}` });
   };
   await admin.write(`identity/entity/id/${await readEntityId(await logIn('main'))}`, { policies: ['admin'] });
-  await expect(logIn('Main')).rejects.toThrow('permission denied');
+  await expect(logIn('Main')).rejects.toThrow('would log in as the entity');
   await logIn('main');
 });
 
@@ -51,6 +51,7 @@ test("neither a team nor an inviter lifts the restrictions of a group's AppRole"
     () => team.write('sys/services/shop-cart', onHosts),
     () => team.send('DELETE', 'sys/services/shop-cart'),
     () => inviter.write('sys/hosts/groups/web/invite', { name: 'web-1' }),
+    () => admin.write(path, onHosts),
   ]) {
     await admin.write(role, { ...restrictions, token_policies: ['edited'] });
     await change();

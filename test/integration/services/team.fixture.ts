@@ -42,15 +42,31 @@ export async function createTeam(admin: Session, name: string, policy: string): 
   return session;
 }
 
+/** Creates a prepared namespace whose team `shop` may use `flat/shop/*` and `pki/issue/web`. */
+export async function createShopTenant(
+  root: Session,
+  name: string,
+): Promise<{ readonly admin: Session; readonly team: Session }> {
+  const admin = await root.createTenant(name);
+  await prepareNamespace(admin);
+  const policy = manageServices + rule('flat/shop/*', 'read') + rule('pki/issue/web', 'update');
+  return { admin, team: await createTeam(admin, 'shop', policy) };
+}
+
 /** Logs in as a CI job in the namespace of `session`. */
-export async function logInAsJob(session: Session, service: string, claims: object = jobClaims): Promise<Session> {
+export function logInAsJob(session: Session, service: string, claims: object = jobClaims): Promise<Session> {
+  return logInWithJwt(session, `service-${service}`, claims);
+}
+
+/** Logs in to any role of `auth/jwt`, with a token of the jobs' issuer. */
+export async function logInWithJwt(session: Session, role: string, claims: object): Promise<Session> {
   const now = Math.floor(Date.now() / 1000);
   const payload = { sub: 'job', aud: 'lockstep', iat: now, exp: now + 400_000, ...claims };
   const signed = [{ alg: 'ES256' }, payload]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.');
   const signature = sign('sha256', Buffer.from(signed), { key: issuer.privateKey, dsaEncoding: 'ieee-p1363' });
-  const login = { role: `service-${service}`, jwt: `${signed}.${signature.toString('base64url')}` };
+  const login = { role, jwt: `${signed}.${signature.toString('base64url')}` };
   return session.as(await session.as('').writeFor('auth.client_token', 'auth/jwt/login', login));
 }
 

@@ -49,7 +49,7 @@ async function warnIfDerived({ api, terminal }: CommandSession, change: Change):
   const derivation = await createDerivationFinder(api.forLookup())(path);
   if (derivation.kind !== 'derived') return [];
   terminal.printError(
-    `Warning: ${path} is derived from the ${derivation.from}. lockstep apply will undo this change. ` +
+    `Warning: ${path} is derived from the ${derivation.from}. lockstep apply will undo this change, unless it is a restriction. ` +
       'Change or delete the service instead.\n',
   );
   return [`${change.operation} a derived object`];

@@ -277,8 +277,10 @@ function sortByDependency(
   const oidcProvider = ['assignment', 'scope', 'client', 'provider'].flatMap((kind) =>
     objects.filter((item) => item.path.startsWith(`identity/oidc/${kind}/`) && !isConfiguration(item)),
   );
+  // An owner record needs its group.
+  const owners = objects.filter(({ path }) => path.startsWith('sys/service-owners/'));
   const others = objects
-    .filter((item) => !isConfiguration(item) && !oidcProvider.includes(item))
+    .filter((item) => !isConfiguration(item) && !oidcProvider.includes(item) && !owners.includes(item))
     .toSorted((a, b) => rank(a) - rank(b));
   return [
     ...(bySection.plugins ?? []),
@@ -292,6 +294,7 @@ function sortByDependency(
     ...sortTopologically(rotations, (data) => [`${getParentMount(data)}/config/rotation`], 'parent'),
     ...others.filter(isInChild),
     ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
+    ...owners,
     ...oidcProvider,
     ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),

@@ -1,3 +1,5 @@
+import type { ServiceSummary } from '@lockstep/contract/service-reports';
+import { getOwnerRecordPath } from '@lockstep/service/names';
 import { formatCount } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
@@ -12,7 +14,8 @@ const reportedServicesMax = 10;
 
 /**
  * Reports the services of the root namespace that the token can read and that have drifted: a derived object was edited,
- * the owner has lost a need, or a PKI role has become narrower than its copy. Also reports silent hosts.
+ * the owner has lost a need, or a PKI role has become narrower than its copy. Also reports silent hosts, and owners without
+ * a record.
  */
 export async function checkServices(api: ApiClient): Promise<readonly DoctorFinding[]> {
   try {
@@ -22,6 +25,7 @@ export async function checkServices(api: ApiClient): Promise<readonly DoctorFind
     const rest = `only the first ${checkedServicesMax} services were checked; lockstep drift checks all in a file`;
     return [
       ...(all.some(({ runs_on: place }) => 'hosts' in place) ? await checkHosts(api) : []),
+      ...checkOwners(all),
       ...findings.slice(0, reportedServicesMax),
       ...(omitted > 0
         ? [createWarningFinding(`${omitted} more services need attention`, 'fix those above, and run doctor again')]
@@ -33,6 +37,14 @@ export async function checkServices(api: ApiClient): Promise<readonly DoctorFind
     const message = `the services were not checked: ${formatPrintable(error.message)}`;
     return error.status === 404 ? [] : [createWarningFinding(message, 'lockstep service list')];
   }
+}
+
+function checkOwners(services: readonly ServiceSummary[]): readonly DoctorFinding[] {
+  const owners = [...new Set(services.filter((one) => one.has_owner_record === false).map(({ owner }) => owner))];
+  if (owners[0] === undefined) return [];
+  const message = `${formatCount(owners.length, 'owner')} can place services anywhere, such as ${owners[0]}`;
+  const nextStep = `list the allowed places in ${getOwnerRecordPath(owners[0])}; see docs/services/prepare.md`;
+  return [createWarningFinding(formatPrintable(message), formatPrintable(nextStep))];
 }
 
 async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {

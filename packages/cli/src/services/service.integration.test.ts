@@ -143,6 +143,13 @@ test('doctor reports an edited object, a lost need and a narrowed PKI role', asy
   ]);
 });
 
+test('doctor warns until an owner has a record', async () => {
+  expect((await lockstep('doctor', root)).out).toMatch(/^warning +1 owner can place services anywhere, such as shop/m);
+  await root.write('sys/service-owners/shop', { runs_on: [job] });
+  expect((await lockstep('doctor', root)).out).not.toContain('anywhere');
+  await root.send('DELETE', 'sys/service-owners/shop');
+});
+
 describe('compare', () => {
   let pipeline: Session;
   const listMissing = async (line: string, session = pipeline): Promise<readonly unknown[]> => {

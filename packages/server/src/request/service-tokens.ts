@@ -1,4 +1,4 @@
-// Restricts the logins of services, and refuses the credentials of one that has been deleted or has moved.
+// Refuses the credentials of a service that has been deleted or has moved.
 // See docs/design/services.md.
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
@@ -28,16 +28,6 @@ export function hasRevokedSvid(
   if (revokedMs === undefined || alias === undefined) return false;
   const id = deriveLoginPrincipal(mount, alias.name);
   return provenance.some(({ principal, timeMs }) => principal === id && timeMs <= revokedMs + host.time.offsetMs);
-}
-
-/**
- * Keeps a service's login from using an alias that differs in case. A team chooses what its role accepts, and could otherwise
- * obtain the entity of a protected branch `main` with a job of the branch `Main`.
- */
-export function restrictServiceAlias(grant: LoginGrant): LoginGrant {
-  const { role = '', tokenSettings, alias } = grant;
-  if (alias === undefined || findServiceName(role, tokenSettings.policies) === undefined) return grant;
-  return { ...grant, alias: { ...alias, isCaseSensitive: true } };
 }
 
 function findRevokedMs(

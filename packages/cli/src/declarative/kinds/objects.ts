@@ -107,7 +107,9 @@ function toRequestFields(response: JsonObject): JsonObject {
  * unnoticed.
  */
 function requireKnownFields(schema: RouteSchema, names: readonly string[]): void {
-  const unknown = schema.acceptsOtherFields ? [] : names.filter((name) => !Object.hasOwn(schema.fields, name));
+  // The route of an owner record takes the whole body only to refuse other keys.
+  const acceptsOthers = schema.acceptsOtherFields && schema.template !== 'sys/service-owners/{name}';
+  const unknown = acceptsOthers ? [] : names.filter((name) => !Object.hasOwn(schema.fields, name));
   if (unknown.length > 0) throw createLocalError(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
 }
 

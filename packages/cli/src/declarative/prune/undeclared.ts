@@ -47,6 +47,7 @@ const builtInCollections: ReadonlyMap<string, Loss> = new Map([
   ['sys/policies/password', noLoss],
   ['sys/quotas/lease-count', noLoss],
   ['sys/quotas/rate-limit', noLoss],
+  ['sys/service-owners', { loses: "the limit on the places of its group's services", isIrreplaceable: false }],
   ['sys/services', { loses: 'its policy, roles and tokens', isIrreplaceable: false }],
 ]);
 

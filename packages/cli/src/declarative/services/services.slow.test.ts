@@ -76,6 +76,24 @@ function withCertificate(role: object = {}, commonName = 'shop.example.com') {
   return file;
 }
 
+test('an owner record is applied between its group and its services, and is exported', async () => {
+  const [file, path] = [parse(example), 'sys/service-owners/shop'];
+  const record = { runs_on: [{ hosts: 'web' }, { github: { branch: 'main', repository: 'acme/shop' } }] };
+  file.objects[path] = record;
+  const { lockstep, succeed } = await openNamespace(file);
+  expect(await lockstep('plan', file)).toMatchObject(unchanged);
+  expect(parse((await succeed('export')).out).objects[path]).toEqual(record);
+  const unsupported = await lockstep('apply', { objects: { [path]: { ...record, policies: ['shop'] } } });
+  expect(unsupported).toMatchObject({ code: 1, err: expect.stringContaining('policies') });
+  file.services['shop-orders'].runs_on = { hosts: 'db' };
+  const refused = await lockstep('apply', file);
+  expect(refused.out + refused.err).toContain('is not among the places');
+  record.runs_on.push({ hosts: 'db' });
+  await succeed('apply', file);
+  await succeed('apply', { objects: { [path]: { runs_on: [] } } });
+  expect(parse((await succeed('export')).out).objects[path]).toEqual({ runs_on: [] });
+});
+
 describe('plan and apply', () => {
   test('shows the derived objects on an empty cluster, applies once, and then changes nothing', async () => {
     const planned = await harness.lockstep('plan -format=json', example);

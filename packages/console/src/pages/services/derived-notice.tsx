@@ -16,7 +16,7 @@ export function DerivedNotice({ path }: { readonly path: string }): JSX.Element 
   return query.kind === 'loaded' && query.value ? (
     <p class="verdict late" role="note">
       This belongs to the service <a href={buildLink('services', [name])}>{name}</a>. Change the service instead,
-      because applying it resets any edit.
+      because an administrator who applies it resets every edit except restrictions.
     </p>
   ) : null;
 }

@@ -17,6 +17,7 @@ import {
   ownerPrefix,
   readOwnerRecord,
   readTokenScan,
+  retainedEditsPrefix,
   revocationPrefix,
   scanPrefix,
   serviceCountKey,
@@ -54,6 +55,10 @@ function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: F
       return state.put(ownerPrefix + fact.name, ownerRecordCodec.encode(fact));
     case 'ownerDeleted':
       return deleteOwner(state, fact.name);
+    case 'editsRetained':
+      return fact.editsJson === ''
+        ? state.delete(retainedEditsPrefix + fact.key)
+        : state.put(retainedEditsPrefix + fact.key, Buffer.from(fact.editsJson));
     case 'serviceTokensRevoked': {
       state.put(revocationPrefix + fact.name, tokenRevocationCodec.encode({ revokedMs: timeMs }));
       state.wake(revocationPrefix + fact.name, timeMs + revocationLifetimeMs);

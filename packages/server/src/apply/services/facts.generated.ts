@@ -7,7 +7,7 @@ export interface DerivedReference {
   readonly mount: string;
   /** API path, relative to the mount. */
   readonly path: string;
-  /** The fields of a PKI role when it was derived, in JSON. Empty for any other object. */
+  /** The fields of a role, or the digest of a policy, when it was derived, in JSON. Older builds set it only for PKI roles. */
   readonly copyJson: string;
 }
 export const derivedReferenceCodec: wire.MessageCodec<DerivedReference> = wire.message({
@@ -136,6 +136,18 @@ export const ownerDeletedCodec: wire.MessageCodec<OwnerDeleted> = wire.message({
   name: wire.text(1),
 });
 
+/** An administrator's edits of a derived object that a team has deleted. Requires fact version 9. */
+export interface RetainedEdits {
+  /** Identifies the object and its successors. */
+  readonly key: string;
+  /** The `ObjectEdits` in JSON, or empty to remove them. */
+  readonly editsJson: string;
+}
+export const retainedEditsCodec: wire.MessageCodec<RetainedEdits> = wire.message({
+  key: wire.text(1),
+  editsJson: wire.text(2),
+});
+
 export type ServiceFact =
   | ({ readonly type: 'serviceWritten' } & ServiceRecord)
   | ({ readonly type: 'serviceDeleted' } & ServiceDeleted)
@@ -145,7 +157,8 @@ export type ServiceFact =
   | ({ readonly type: 'tokenScanAdvanced' } & TokenScanAdvanced)
   | ({ readonly type: 'revocationExpired' } & RevocationExpired)
   | ({ readonly type: 'ownerWritten' } & OwnerRecord)
-  | ({ readonly type: 'ownerDeleted' } & OwnerDeleted);
+  | ({ readonly type: 'ownerDeleted' } & OwnerDeleted)
+  | ({ readonly type: 'editsRetained' } & RetainedEdits);
 export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   serviceWritten: [1, serviceRecordCodec],
   serviceDeleted: [2, serviceDeletedCodec],
@@ -156,6 +169,7 @@ export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   revocationExpired: [7, revocationExpiredCodec],
   ownerWritten: [8, ownerRecordCodec],
   ownerDeleted: [9, ownerDeletedCodec],
+  editsRetained: [10, retainedEditsCodec],
 });
 
 /** The state that ServiceTokensRevoked leaves for a service. */

@@ -21,6 +21,8 @@ export const hostGroupPrefix = 'group/';
 export const ownerPrefix = 'owner/';
 /** Prefix of the index that maps a group's ID to the name of its latest owner record. */
 export const ownerByGroupPrefix = 'owner-by-group/';
+/** Prefix of the edits of deleted derived objects, in JSON. */
+export const retainedEditsPrefix = 'edits/';
 /** Prefix of the revocations, by service. Each key also names the timer that removes it. */
 export const revocationPrefix = 'revoked/';
 /** Prefix of the token scans, by auth mount. Each key also names the timer that continues it. */

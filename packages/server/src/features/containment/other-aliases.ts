@@ -10,6 +10,7 @@ import type { RoleReader } from '@lockstep/auth/roles/find-role';
 import { rolePrefix } from '@lockstep/auth/roles/role-name';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
+import { serviceAliasPrefix } from '@lockstep/service/names';
 
 /**
  * Returns why the credential behind an alias may also log in to its mount under another alias, or undefined if it cannot.
@@ -21,6 +22,8 @@ export async function explainOtherAliases(
   state: ReadableState,
   alias: string,
 ): Promise<string | undefined> {
+  if (alias.startsWith(serviceAliasPrefix) && (await state.keys({ prefix: rolePrefix, limit: 2 })).length > 1)
+    return "a service's job or pod has another alias in the other roles";
   if (engine === 'aws') return await explainAwsAliases(state, alias);
   if (engine === 'github') return 'a GitHub user can change their user name, which is the alias';
   if (engine === 'ldap' && findLdapConfig({ state }).usernameAsAlias)

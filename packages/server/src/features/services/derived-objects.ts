@@ -1,50 +1,104 @@
 // Makes the stored policies and roles match those that a service or host group derives.
 import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type DerivedObject, getCompleteData, listEditedFields } from '@lockstep/service/derived-object';
+import {
+  findEdits,
+  formatBaseline,
+  listForeignRestrictions,
+  type ObjectEdits,
+  restrictObject,
+} from '@lockstep/service/object-edits';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Scope } from '../../request/scope.ts';
 import type { NestedRequests } from './nested-requests.ts';
+import { getEditsKey, retainEdits, takeRetainedEdits } from './retained-edits.ts';
 
 /** Builds the error for an object that cannot be written. `rule` starts with "needs". */
 export type ObjectRefusal = (object: DerivedObject, rule: string) => LockstepError;
 
+export interface ReconcileOptions {
+  readonly refuse: ObjectRefusal;
+  /** True if the service gets another place or owner, to which an edit must not pass. */
+  readonly isTransfer?: boolean;
+}
+
 /**
- * Writes the objects that are missing or differ, and deletes those of `owned` that are no longer derived.
+ * Writes the objects that are missing or differ, and deletes those of `owned` that are no longer derived. Every write keeps
+ * an administrator's restrictions, and only a caller with `sudo` undoes other edits.
  *
  * @param owned - What the previous call returned.
- * @throws The result of `refuse`, if an object exists and is not in `owned`, or if its mount refuses it.
+ * @throws The result of `refuse`, if an object exists and is not in `owned`, if its mount refuses it, or if it must change
+ * and has edits that the caller may not undo.
  */
 export async function reconcileObjects(
   requests: NestedRequests,
   objects: readonly DerivedObject[],
   owned: readonly DerivedReference[],
-  refuse: ObjectRefusal,
+  { refuse, isTransfer = false }: ReconcileOptions,
 ): Promise<readonly DerivedReference[]> {
   const references = objects.map((object) => toReference(requests, object));
-  await deleteObjects(
-    requests,
-    owned.filter((old) => !references.some((reference) => isSameObject(reference, old))),
-  );
+  const obsolete = owned.filter((old) => !references.some((reference) => isSameObject(reference, old)));
+  const deleted = await removeObjects(requests, obsolete);
   for (const object of objects) {
-    const stored = await requests.read(object.path);
-    if (stored !== undefined && findOwned(requests, object, owned) === undefined)
+    const [stored, old] = [await requests.read(object.path), findOwned(requests, object, owned)];
+    if (stored !== undefined && old === undefined)
       throw refuse(object, `needs to create ${object.path}, which already exists; delete it, or choose another name`);
-    if (stored !== undefined && listEditedFields(object, stored).length === 0) continue;
-    await requests.write(object.path, getCompleteData(object)).catch((error: unknown) => {
+    const key = getEditsKey(requests, toReference(requests, object));
+    const { restrictions, otherFields } =
+      stored && old ? findStoredEdits(old, stored, object) : (deleted.get(key) ?? takeRetainedEdits(requests, key));
+    deleted.delete(key);
+    const lost = [...otherFields, ...listForeignRestrictions(object, restrictions)];
+    if (lost.length > 0 && requests.call.caller?.hasSudo !== true) {
+      if (!isTransfer && old?.copyJson === formatBaseline(object)) continue;
+      throw refuse(
+        object,
+        `needs to write ${object.path}, which an administrator has edited in ${lost.join(', ')}; only a request with sudo undoes that`,
+      );
+    }
+    const restricted = restrictObject(object, restrictions);
+    if (stored !== undefined && listEditedFields(restricted, stored).length === 0) continue;
+    await requests.write(object.path, getCompleteData(restricted)).catch((error: unknown) => {
       const isRefusal = error instanceof LockstepError && ['invalid-input', 'failed-precondition'].includes(error.code);
       throw isRefusal ? refuse(object, `needs to write ${object.path}, which is refused: ${error.message}`) : error;
     });
   }
+  for (const [key, edits] of deleted) retainEdits(requests, key, edits);
   return references;
 }
 
-/** Deletes the objects that still exist, wherever their mounts have moved. */
+/** Deletes the objects that still exist, wherever their mounts have moved, and retains their edits. */
 export async function deleteObjects(requests: NestedRequests, references: readonly DerivedReference[]): Promise<void> {
-  for (const path of listDerivedPaths(requests.host, requests.scope, references))
-    if ((await requests.read(path)) !== undefined) await requests.delete(path);
+  for (const [key, edits] of await removeObjects(requests, references)) retainEdits(requests, key, edits);
+}
+
+/** Returns the edits of the deleted objects, by `getEditsKey`. */
+async function removeObjects(
+  requests: NestedRequests,
+  references: readonly DerivedReference[],
+): Promise<Map<string, ObjectEdits>> {
+  const deleted = new Map<string, ObjectEdits>();
+  for (const reference of references)
+    for (const path of listDerivedPaths(requests.host, requests.scope, [reference])) {
+      const stored = await requests.read(path);
+      if (stored === undefined) continue;
+      deleted.set(getEditsKey(requests, reference), findStoredEdits(reference, stored));
+      await requests.delete(path);
+    }
+  return deleted;
+}
+
+/** A reference of an older build has no baseline. Only restrictions can then be told from a change of the definition. */
+export function findStoredEdits(
+  { copyJson }: DerivedReference,
+  stored: JsonObject,
+  object?: DerivedObject,
+): ObjectEdits {
+  if (copyJson !== '') return findEdits(copyJson, stored);
+  return { ...findEdits(object === undefined ? '{}' : formatBaseline(object), stored), otherFields: [] };
 }
 
 /** Returns the API paths of the objects whose mounts still exist. */
@@ -71,10 +125,10 @@ export function findOwned(
   return owned.find((old) => isSameObject(reference, old));
 }
 
-function toReference({ host, scope }: NestedRequests, { kind, path, data }: DerivedObject): DerivedReference {
-  const mount = resolveMount(host, scope, 'write', path);
+function toReference({ host, scope }: NestedRequests, object: DerivedObject): DerivedReference {
+  const mount = resolveMount(host, scope, 'write', object.path);
   assert(mount !== undefined, 'the expansion checks the mount of each object');
-  return { mount: mount.view.id, path: mount.relativePath, copyJson: kind === 'pki-role' ? JSON.stringify(data) : '' };
+  return { mount: mount.view.id, path: mount.relativePath, copyJson: formatBaseline(object) };
 }
 
 const isSameObject = (a: DerivedReference, b: DerivedReference): boolean => a.mount === b.mount && a.path === b.path;

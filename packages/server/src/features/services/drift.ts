@@ -8,13 +8,14 @@ import type { ServiceEnvironment } from '@lockstep/service/environment';
 import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
 import { type CertificateNeed, type Need, resolveNeeds } from '@lockstep/service/needs';
 import { getServicePath } from '@lockstep/service/names';
+import { restrictObject } from '@lockstep/service/object-edits';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { getNamedRolePath, listCertificateNames, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { Host } from '../../request/host.ts';
 import { findNameViolation } from './certificate-names.ts';
-import { findOwned } from './derived-objects.ts';
+import { findOwned, findStoredEdits } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { findHostGroup, listHostedServices, tryExpandHostGroup } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
@@ -98,9 +99,13 @@ async function findEditedObjects(
     const report = (problem: string): number =>
       found.push({ kind: 'derived', subject: object.path, message: `it ${problem}` });
     const stored = await requests.read(object.path);
-    const fields = stored === undefined ? [] : listEditedFields(object, stored);
+    const old = findOwned(requests, object, owned);
+    const fields =
+      stored && old
+        ? listEditedFields(restrictObject(object, findStoredEdits(old, stored, object).restrictions), stored)
+        : [];
     if (stored === undefined) report('is missing');
-    else if (findOwned(requests, object, owned) === undefined) report('was created by hand, and must be deleted first');
+    else if (old === undefined) report('was created by hand, and must be deleted first');
     else if (fields.length > 0) report(`differs from the definition in ${fields.join(', ')}`);
   }
   return found;

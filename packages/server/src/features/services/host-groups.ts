@@ -1,6 +1,7 @@
 // Maintains the AppRole, policy and SPIFFE role of each host group.
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
+import { getStringArrayField, type JsonObject } from '@lockstep/contract/json';
 import type { HostIdentity } from '@lockstep/contract/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { DerivedObject } from '@lockstep/service/derived-object';
@@ -20,7 +21,7 @@ import {
 } from '@lockstep/service/names';
 import { type HostGroup, type ServiceFact, serviceFacts } from '../../apply/services/facts.generated.ts';
 import { readHostGroup, readServiceRecord } from '../../apply/services/records.ts';
-import { deleteObjects, findOwned, reconcileObjects } from './derived-objects.ts';
+import { deleteObjects, findOwned, findStoredEdits, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
 import type { NestedRequests } from './nested-requests.ts';
 
@@ -49,7 +50,7 @@ export async function addHostedService(requests: NestedRequests, name: string, s
   await writeHostGroup(requests, group, [...others, service]);
 }
 
-/** Removes a service from a group. Neither a missing mount nor an object that belongs to someone else prevents that. */
+/** Removes a service from a group. No missing mount, edit or foreign object prevents that. */
 export async function removeHostedService(requests: NestedRequests, name: string, service: string): Promise<void> {
   const group = findHostGroup(requests, name);
   const services = listHostedServices(requests, group).filter((one) => one.name !== service);
@@ -61,10 +62,31 @@ export async function removeHostedService(requests: NestedRequests, name: string
   // The AppRole does not depend on the services, and stays as it is.
   const { byId } = readMountTable(requests.host.state(requests.scope.mounts.system));
   const kept = group.derived.filter(({ mount }) => byId.get(mount)?.kind === 'approle');
+  const writable: DerivedObject[] = [];
+  for (const object of owned) {
+    const [old, stored] = [findOwned(requests, object, group.derived), await requests.read(object.path)];
+    if (old === undefined || stored === undefined || findStoredEdits(old, stored).otherFields.length === 0)
+      writable.push(object);
+    else if (object.kind === 'policy' || (await removeWorkload(requests, object.path, stored, service))) kept.push(old);
+  }
   const changeable = group.derived.filter((reference) => !kept.includes(reference));
-  const written = await reconcileObjects(requests, owned, changeable, (_, rule) => createGroupError(name, rule));
-  const derived = group.derived.filter((old) => [...kept, ...written].some(({ mount }) => mount === old.mount));
+  const written = await reconcileObjects(requests, writable, changeable, {
+    refuse: (_, rule) => createGroupError(name, rule),
+  });
+  const derived = group.derived.flatMap((old) => [...kept, ...written].filter(({ mount }) => mount === old.mount));
   record(requests, { type: 'hostGroupWritten', ...group, services: services.map((one) => one.name), derived });
+}
+
+/** Removes a service from an edited SPIFFE role. Returns false if the role would allow no workload, and must be deleted. */
+async function removeWorkload(
+  requests: NestedRequests,
+  path: string,
+  role: JsonObject,
+  service: string,
+): Promise<boolean> {
+  const others = getStringArrayField(role, 'allowed_workloads').filter((one) => one !== service);
+  if (others.length > 0) await requests.write(path, { allowed_workloads: others });
+  return others.length > 0;
 }
 
 /** Like `expandHostGroup`, but returns its error. */
@@ -107,7 +129,9 @@ async function writeHostGroup(
 ): Promise<void> {
   const { name } = group;
   const objects = expandHostGroup(name, services, await loadEnvironment(requests, []));
-  const derived = await reconcileObjects(requests, objects, group.derived, (_, rule) => createGroupError(name, rule));
+  const derived = await reconcileObjects(requests, objects, group.derived, {
+    refuse: (_, rule) => createGroupError(name, rule),
+  });
   const written = { ...group, services: services.map((service) => service.name).sort(), derived };
   if (!isDeepStrictEqual(written, findHostGroup(requests, name)))
     record(requests, { type: 'hostGroupWritten', ...written });

@@ -49,6 +49,10 @@ export function findOwnerRecord(
   return findOwnerRecordByGroup(state, id) ?? readOwnerRecord(state, name);
 }
 
-export function allowsPlace(record: OwnerRecord, place: ServicePlace, mountPath: string = getLoginMount(place)): boolean {
+export function allowsPlace(
+  record: OwnerRecord,
+  place: ServicePlace,
+  mountPath: string = getLoginMount(place),
+): boolean {
   return isPlaceAllowed(JSON.parse(record.placesJson), place, mountPath);
 }

@@ -1,5 +1,6 @@
 // The routes under `sys/service-owners`.
 import { findGroupByName } from '@lockstep/auth/identity/read-identity';
+import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion, serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
@@ -14,7 +15,7 @@ import { getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const path = 'service-owners/:name';
-const name = textField({ description: 'Name of the identity group', required: true, max: 512 });
+const name = lowerCaseField(textField({ description: 'Name of the identity group', required: true, max: 512 }));
 
 const { itemFields: _itemFields, ...placesField } = batchField({
   description: "The places in which the group's services may run. A value may end with *. An empty list allows none",
@@ -24,7 +25,7 @@ const { itemFields: _itemFields, ...placesField } = batchField({
 
 const writeFields = {
   name,
-  runs_on: refuseNull(placesField),
+  runs_on: refuseNull({ ...placesField, isRequired: true }),
   body: bodyField({ description: 'The record. Any other key is an error' }),
 };
 
@@ -83,7 +84,6 @@ function writeOwnerRecord(
     throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
   const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');
   if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), 'is unknown; the only key is runs_on');
-  if (!('runs_on' in body)) throw fieldError('runs_on', 'is required; an empty list allows no place');
   const placesJson = JSON.stringify(parseAllowedPlaces(places));
   const group = findGroupByName(host.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);

@@ -8,6 +8,7 @@ import { rootPolicyName } from '@lockstep/policy/built-in';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { findNeedObstacle } from '@lockstep/service/allows-need';
+import { recordedGroupsPerCallerMax } from '@lockstep/service/limits';
 import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
@@ -60,6 +61,10 @@ export function requireAllowedPlace(host: Authorizer, call: Call, { name, defini
   // A member must not evade her team's record, or take its service's name and SPIFFE ID, by naming another owner.
   const groups = requirePermissions(host, call).grants.find((one) => one.scope.id === scope.id)?.identity?.groups ?? [];
   const limited = groups.filter((group) => findOwnerRecord(host, scope, group) !== undefined);
+  if (limited.length > recordedGroupsPerCallerMax) {
+    const rule = `must have an owner record and write access to the service, because more than ${recordedGroupsPerCallerMax} of your groups have a record`;
+    throw new ServiceError(name, ['owner'], rule, 'denied');
+  }
   const managing = limited.filter((group) => mayManage(group.name));
   const own = (managing.length > 0 ? managing : limited).flatMap((group) => findOwnerRecord(host, scope, group) ?? []);
   if (own[0] !== undefined && !own.some((record) => allowsPlace(record, place))) refuse(own[0]);

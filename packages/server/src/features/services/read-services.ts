@@ -17,6 +17,7 @@ import type { StateReader, TokenVerifier } from '../../request/host-interfaces.t
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { listDerivedPaths } from './derived-objects.ts';
+import { listOwnerRecords } from './owner-records.ts';
 import { isMemberOf } from './ownership.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -86,7 +87,17 @@ export async function listServices(
     if (service === undefined) return [];
     const { owner, runs_on, version, updated_time } = formatService(host, scope, service);
     return [
-      [name, { owner, runs_on, version, updated_time, is_own: isMemberOf(host, scope, permissions, owner) }] as const,
+      [
+        name,
+        {
+          owner,
+          runs_on,
+          version,
+          updated_time,
+          is_own: isMemberOf(host, scope, permissions, owner),
+          has_owner_record: listOwnerRecords(host, scope, owner).length > 0,
+        },
+      ] as const,
     ];
   });
   return { keys: entries.flat().map(([name]) => name), key_info: Object.fromEntries(entries.flat()) };

@@ -22,6 +22,7 @@ import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, type StoredService, toStoredService } from './read-services.ts';
+import { requireUneditedEntities } from './service-entity.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -48,12 +49,11 @@ export async function writeService(
       'failed-precondition',
     );
   const expansion = await expandIfAllowed(requests, service);
-  const derived = await reconcileObjects(
-    requests,
-    expansion.objects,
-    before?.derived ?? [],
-    ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
-  );
+  const isTransfer = checkTransfer(requests, { ...service, ...expansion }, before);
+  const derived = await reconcileObjects(requests, expansion.objects, before?.derived ?? [], {
+    refuse: ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
+    isTransfer,
+  });
   await updateHostGroups(requests, service, expansion, before);
   if (isDryRun) {
     const objects = expansion.objects.map(({ path, data }) => ({ path, data }));
@@ -101,6 +101,21 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
   return expandService(service, await loadEnvironment(requests, needs));
+}
+
+/** Reports whether a write gives a service's name to a new owner, place or entity. Throws if the caller may not do that. */
+function checkTransfer(
+  { host, call, scope }: NestedRequests,
+  service: ParsedService & ServiceExpansion,
+  before: StoredService | undefined,
+): boolean {
+  const { owner, runs_on: place } = service.definition;
+  const isSame =
+    before?.definition.owner === owner &&
+    isDeepStrictEqual(before.definition.runs_on, place) &&
+    before.loginMount === findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.id;
+  if (!isSame && call.caller?.hasSudo !== true) requireUneditedEntities(host, scope, service);
+  return !isSame;
 }
 
 async function updateHostGroups(

@@ -233,8 +233,8 @@ function buildRequestBody(
   return { required: required.length > 0, content: { 'application/json': { schema } } };
 }
 
-function describeDefault({ initial, type }: FieldSpec<unknown>): JsonObject {
-  if (type === 'list' && Array.isArray(initial)) return { default: initial };
+function describeDefault({ initial, type, isRequired }: FieldSpec<unknown>): JsonObject {
+  if (type === 'list' && !isRequired && Array.isArray(initial)) return { default: initial };
   const isPlain = typeof initial === 'string' || typeof initial === 'number' || typeof initial === 'boolean';
   return isPlain ? { default: initial } : {};
 }

@@ -23,6 +23,7 @@ import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.t
 import type { StateReader, TokenVerifier } from '../host-interfaces.ts';
 import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
 import { chargeLoginQuota } from './login-quota.ts';
+import { confineServiceLogin } from './service-login.ts';
 import { getCallScope, type Scope } from '../scope.ts';
 import { hasRevokedSvid } from '../service-tokens.ts';
 
@@ -46,7 +47,11 @@ interface LoginEntity {
   readonly identity: Identity | undefined;
 }
 
-type LoginRequest = Omit<AcceptedLogin, 'origin' | 'entity' | 'identity'> & { readonly path: string };
+type LoginRequest = Omit<AcceptedLogin, 'origin' | 'entity' | 'identity'> & {
+  readonly path: string;
+  /** The names in the presented JWTs and certificate. */
+  readonly subjects: readonly string[];
+};
 
 /** The entity of a login and the auth method's facts, as they will be committed if the login completes. */
 type LoginChanges = LoginEntity & {
@@ -60,14 +65,16 @@ type LoginChanges = LoginEntity & {
  */
 export function buildLoginFacts(host: TokenVerifier, login: LoginRequest): LoginFacts {
   try {
-    return decideLogin(host, login);
+    if (login.validation !== undefined) return decideLogin(host, login, []);
+    const { grant, subjectFacts } = confineServiceLogin(host, login.call, login.grant, login.subjects);
+    return decideLogin(host, { ...login, grant }, subjectFacts);
   } catch (refusal) {
     if (!(refusal instanceof LockstepError)) throw refusal;
     return { facts: [], bookkeeping: [], expects: [], login: undefined, refusal, hasCheckedPasscode: false };
   }
 }
 
-function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
+function decideLogin(host: TokenVerifier, accepted: LoginRequest, subjectFacts: readonly IdentityFact[]): LoginFacts {
   const { request, call, validation } = accepted;
   const canStoreLinks = call.factVersion >= provenanceFactVersion;
   const grant = canStoreLinks ? accepted.grant : { ...accepted.grant, role: '', provenance: undefined };
@@ -106,7 +113,7 @@ function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
     facts: [
       ...changes.methodFacts.map((fact) => ({ mount: origin.mount.id, factVersion, fact })),
       ...facts,
-      ...toIdentityRecords(call, [...entity.facts, ...completed]),
+      ...toIdentityRecords(call, [...subjectFacts, ...entity.facts, ...completed]),
       ...stored.map(({ fact }) => ({ mount, factVersion, fact })),
       ...(quota?.facts ?? []),
     ],

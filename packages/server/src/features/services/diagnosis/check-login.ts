@@ -1,5 +1,5 @@
 // Checks that the service can log in and obtain its SPIFFE identity, and resolves the permissions that its token would have.
-import { findAliasByName } from '@lockstep/auth/identity/read-identity';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { findBundle, findConfig as findLoginConfig } from '@lockstep/auth/spiffe/config';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
@@ -15,6 +15,7 @@ import { getServicePath, getServiceRoleName, spiffeAuthMount, spiffeMount } from
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { resolvePermissions } from '../../../request/authenticate.ts';
 import { isEntityContained } from '../../access/holder.ts';
+import { findServiceAlias } from '../service-entity.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { listCallers } from './instances.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
@@ -35,21 +36,12 @@ export async function resolveLogin(context: ServiceContext): Promise<ServiceLogi
   const { host, scope, service } = context;
   const rolePath = `${getLoginMount(service.definition.runs_on)}role/${getServiceRoleName(service.name)}`;
   const role = await context.readRole(rolePath);
-  const entityId = await findEntityId(context);
+  const entityId = findServiceAlias(host, scope, service)?.ownerId ?? '';
   if (role === undefined) return { rolePath, role, entityId, acl: undefined };
   const added = role['token_no_default_policy'] === true ? [] : [defaultPolicyName];
   const policies = [...getStringArrayField(role, 'token_policies'), ...added];
   const token = { policies, entityId, namespace: encodeNamespaceId(scope.id) };
   return { rolePath, role, entityId, acl: resolvePermissions(host, token, scope)?.acl };
-}
-
-/** The alias of a pod or a job is not known before its login, so the access inventory supplies the entity. */
-async function findEntityId(context: ServiceContext): Promise<string> {
-  const { host, scope, service } = context;
-  if (!('hosts' in service.definition.runs_on)) return (await listCallers(context)).items[0]?.entityId ?? '';
-  const mountAccessor = openMount(context, spiffeAuthMount)?.mount.accessor ?? '';
-  const alias = { mountAccessor, name: service.delivery.spiffe?.id ?? '', isGroupAlias: false };
-  return findAliasByName(host.state(scope.mounts.identity), alias)?.ownerId ?? '';
 }
 
 export async function checkLogin(context: ServiceContext, login: ServiceLogin): Promise<readonly ServiceCheckStep[]> {
@@ -64,6 +56,11 @@ async function diagnoseLogin(context: ServiceContext, { role, entityId, acl }: S
   if (role === undefined) return fail('the login role does not exist', restoreDerived);
   if ((entityId !== '' && isEntityContained(host, scope, entityId)) || (isOnHosts && isIdContained(context)))
     return fail('the service is contained', askSecurity);
+  // The subject of a pod or job is not known before its login, so the access inventory supplies the latest one.
+  const subjectId = isOnHosts ? undefined : (await listCallers(context)).items[0]?.linkedEntities.at(-1)?.entityId;
+  const subject = readEntity(host.state(scope.mounts.identity), subjectId ?? '');
+  if (subject !== undefined && (subject.isDisabled || isEntityContained(host, scope, subject.id)))
+    return fail(`the entity ${subject.id} of its job or service account is disabled or contained`, askSecurity);
   if (acl === undefined)
     return fail("the service's entity is disabled", `an operator must enable identity/entity/id/${entityId}`);
   return (

@@ -1,12 +1,14 @@
 // Tests each step of a delivery, without a login and without creating a credential or recording a use.
 import type { ServiceCheck, ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { getOwnerRecordPath } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { readServiceRecord } from '../../../apply/services/records.ts';
 import { Visibility } from '../../access/reports/visibility.ts';
 import { type Drift, findDrift } from '../drift.ts';
+import { isWithinOwnerRecord, listOwnerRecords } from '../owner-records.ts';
 import { checkIdentity, checkLogin, resolveLogin, type ServiceLogin } from './check-login.ts';
 import { checkNeed, getStepKind } from './check-needs.ts';
 import { checkAgents, checkPlace } from './check-place.ts';
@@ -59,10 +61,18 @@ export async function checkService(
   return { name: service.name, ok: steps.every(({ result }) => result !== 'failed'), steps };
 }
 
-/** The service keeps what its owner has lost, so that is only a warning. */
-function checkOwner({ service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
+/** The service keeps a need that its owner has lost, so that is only a warning. */
+function checkOwner({ host, scope, service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
   const nextStep = 'an operator must give the owner that access again, or the definition must change';
   const lost = drift.filter(({ kind }) => kind === 'owner').map(({ message }) => warn(message, nextStep));
+  const records = listOwnerRecords(host, scope, service.definition.owner).map(({ name }) => getOwnerRecordPath(name));
+  if (records.length > 0 && !isWithinOwnerRecord(host, scope, service))
+    lost.unshift(
+      fail(
+        `the service runs outside the places of ${records.join(' and ')}`,
+        'move the service, or ask an administrator to add its place',
+      ),
+    );
   const findings = lost.length === 0 ? [pass('the group exists, and may use all that the service needs')] : lost;
   return findings.map((finding) => ({ kind: 'owner', subject: service.definition.owner, ...finding }));
 }

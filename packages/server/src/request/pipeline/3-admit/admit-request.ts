@@ -9,6 +9,7 @@ import type { AdmittedRequest, RequestContext } from '../../admitted-request.ts'
 import type { ApiRequest } from '../../api-request.ts';
 import { findNodeRoute } from '../../node-route.ts';
 import { type Principal, authenticateRequest } from '../../authenticate.ts';
+import { requireOwnDerivedRole } from './derived-roles.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from '../../host.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
@@ -86,6 +87,7 @@ function admit(
   );
   if (!isPublic && acl !== undefined)
     requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
+  requireOwnDerivedRole(host, scope, resolution, caller);
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
   dependOnNamespaceNames(host, request, mount);

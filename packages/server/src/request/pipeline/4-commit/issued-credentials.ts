@@ -31,8 +31,7 @@ import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
-import { restrictServiceAlias } from '../../service-tokens.ts';
-import { listPresentedLinks } from './presented-links.ts';
+import { listPresentedLinks, listPresentedSubjects } from './presented-links.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts extends LoginFacts {
@@ -99,6 +98,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
           path: admitted.storedPath,
           call: admitted.call,
           grant: completeGrant(host, options, login),
+          subjects: listPresentedSubjects(admitted),
           completion,
           validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
           isRetry,
@@ -116,7 +116,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
 function completeGrant(host: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
   const { role, user = '' } = getSubject();
   const provenance = listPresentedLinks(host, admitted, grant);
-  return restrictServiceAlias({ ...grant, role: grant.role ?? role ?? user, provenance });
+  return { ...grant, role: grant.role ?? role ?? user, provenance };
 }
 
 function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {

@@ -5,7 +5,9 @@ import { provenanceClaim } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
 import { readCertificateOrigin } from '@lockstep/x509/provenance-extension';
+import { readUris } from '@lockstep/x509/uri-names';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { StateReader } from '../../host-interfaces.ts';
 import { NetworkOrigin } from '../3-admit/request-caller.ts';
@@ -16,19 +18,32 @@ import type { Scope } from '../../scope.ts';
  * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
  * the bearer token and client certificate if the handler read them. An auth method therefore cannot omit them.
  */
-export function listPresentedLinks(
-  host: StateReader,
-  { call: { from }, fields, scope }: AdmittedRequest,
-  grant: LoginGrant,
-): readonly Link[] {
+export function listPresentedLinks(host: StateReader, admitted: AdmittedRequest, grant: LoginGrant): readonly Link[] {
+  const { texts, certificate } = getPresented(admitted);
+  return [
+    ...(grant.provenance ?? []),
+    ...texts.flatMap((text) => readJwtLinks(host, text)),
+    ...(certificate === undefined ? [] : readCertificateLinks(host, admitted.scope, certificate)),
+  ];
+}
+
+/** Returns the subjects of the presented JWTs and the URIs of the certificate, if they carry links. None is verified. */
+export function listPresentedSubjects(admitted: AdmittedRequest): readonly string[] {
+  const { texts, certificate } = getPresented(admitted);
+  const isLinked = certificate !== undefined && readCertificateOrigin(certificate).signed !== '';
+  const uris = isLinked ? readUris(parseCertificateForPathValidation(certificate, 'certificate'), 'certificate') : [];
+  const claims = texts.map(parseClaims).filter(isObject);
+  return [...claims.map(({ sub }) => sub).filter((sub) => typeof sub === 'string'), ...uris];
+}
+
+function getPresented({ call: { from }, fields }: AdmittedRequest): {
+  readonly texts: readonly string[];
+  readonly certificate: Uint8Array | undefined;
+} {
   const certificate = from instanceof NetworkOrigin && from.wasCertificateRead ? from.certificate : undefined;
   const bearerToken = from instanceof NetworkOrigin && from.wasBearerTokenRead ? from.bearerToken : undefined;
   const values = new Set<unknown>([...Object.values(fields), bearerToken?.revealText()]);
-  return [
-    ...(grant.provenance ?? []),
-    ...[...values].flatMap((value) => (typeof value === 'string' ? readJwtLinks(host, value) : [])),
-    ...(certificate === undefined ? [] : readCertificateLinks(host, scope, certificate)),
-  ];
+  return { texts: [...values].filter((value) => typeof value === 'string'), certificate };
 }
 
 function readJwtLinks(host: StateReader, text: string): readonly Link[] {

@@ -1,0 +1,61 @@
+import { findAliasByName, listDirectGroups, readEntity } from '@lockstep/auth/identity/read-identity';
+import type { Alias } from '@lockstep/auth/identity/facts.generated';
+import type { ServiceDefinition, ServiceDelivery } from '@lockstep/contract/service-reports';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { ReadableState } from '@lockstep/contract/state';
+import { findMountByPath, readMountTable } from '@lockstep/engine-system/mount-table';
+import { serviceAliasPrefix } from '@lockstep/service/names';
+import { getLoginMount } from '@lockstep/service/places';
+import { ServiceError } from '@lockstep/service/service-error';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import type { Scope } from '../../request/scope.ts';
+import { isEntityContained } from '../access/holder.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+interface PlacedService {
+  readonly name: string;
+  readonly definition: ServiceDefinition;
+  readonly delivery: ServiceDelivery;
+}
+
+/** Returns the alias with which a service logs in. Its first login creates it. */
+export function findServiceAlias(host: Reader, scope: Scope, service: PlacedService): Alias | undefined {
+  const place = service.definition.runs_on;
+  return findAliasByName(host.state(scope.mounts.identity), {
+    mountAccessor: findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.accessor ?? '',
+    name: getAliasName(service, 'hosts' in place),
+    isGroupAlias: false,
+  });
+}
+
+/**
+ * Keeps a team from taking what an administrator has put on a service's entity to another place or owner, and from leaving
+ * it behind.
+ *
+ * @throws {ServiceError} `denied` if the entity of the service's name in any auth mount is edited or contained.
+ */
+export function requireUneditedEntities(host: StateReader, scope: Scope, service: PlacedService): void {
+  const state = host.state(scope.mounts.identity);
+  const aliases = ignoreConflicts(state, 'a login may create an alias at any time, and an edit changes the entity');
+  for (const { kind, accessor: mountAccessor } of readMountTable(host.state(scope.mounts.system)).mounts) {
+    if (!['jwt', 'oidc', 'kubernetes', 'spiffe'].includes(kind)) continue;
+    const name = getAliasName(service, kind === 'spiffe');
+    const alias = findAliasByName(aliases, { mountAccessor, name, isGroupAlias: false });
+    if (alias === undefined || !(isEdited(state, alias) || isEntityContained(host, scope, alias.ownerId))) continue;
+    const rule = `would log in as the entity ${alias.ownerId}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
+    throw new ServiceError(service.name, ['runs_on'], rule, 'denied');
+  }
+}
+
+function getAliasName({ name, delivery }: PlacedService, isOnHosts: boolean): string {
+  return isOnHosts ? (delivery.spiffe?.id ?? '') : serviceAliasPrefix + name;
+}
+
+function isEdited(state: ReadableState, alias: Alias): boolean {
+  const entity = readEntity(state, alias.ownerId);
+  if (entity === undefined) return false;
+  const { id, name, isDisabled, policies, metadata, aliasIds, mergedIds } = entity;
+  const added = [policies, metadata, mergedIds, aliasIds.slice(1), alias.customMetadata, listDirectGroups(state, id)];
+  return isDisabled || !name.startsWith('entity_') || added.some(({ length }) => length > 0);
+}

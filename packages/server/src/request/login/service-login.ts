@@ -1,0 +1,121 @@
+// Keeps the logins of a service apart from all others. See "Identity" in docs/design/services.md.
+import { formatMetadataAlias } from '@lockstep/auth/approle/alias-name';
+import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
+import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
+import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { appendIdentityLinks, deriveLoginPathPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { Call, LoginGrant } from '@lockstep/contract/engine';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lockstep/service/names';
+import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { readRevokedMs, readServiceRecord } from '../../apply/services/records.ts';
+import type { StateReader } from '../host-interfaces.ts';
+import { getCallScope } from '../scope.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+export interface ConfinedLogin {
+  readonly grant: LoginGrant;
+  /** The facts that create the entity of a job's subject or a pod's service account. */
+  readonly subjectFacts: readonly IdentityFact[];
+}
+
+/**
+ * Gives a login to a service's role the service's own alias. Returns any other login unchanged.
+ *
+ * @param subjects - The names in the presented JWTs and certificate.
+ * @throws {LoginFailedError} If a login to another role has a service's SVID or alias.
+ */
+export function confineServiceLogin(
+  host: Reader,
+  call: Call,
+  grant: LoginGrant,
+  subjects: readonly string[],
+): ConfinedLogin {
+  const service = findLoginService(host, call, grant);
+  if (grant.alias?.name.toLowerCase().startsWith(serviceAliasPrefix) === true)
+    refuse(`an alias that starts with "${serviceAliasPrefix}" belongs to a service`);
+  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(host, grant, subject)))
+    if (namespace !== call.mount.namespace || name !== service?.name)
+      refuse("the SVID of a service can log in only to that service's role");
+  if (service === undefined) return { grant, subjectFacts: [] };
+  const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
+  if (!('hosts' in place)) return replaceAlias(host, call, grant, service.name);
+  // Minting records nothing, so a former host can obtain an SVID whose time is later than that of the move.
+  const hasMoved = readRevokedMs(host.state(getCallScope(call).mounts.service), service.name) !== undefined;
+  if (hasMoved && !isFromHostGroup(host, call, grant, place.hosts))
+    refuse('the service has moved, and no host of its current group minted the SVID');
+  return { grant, subjectFacts: [] };
+}
+
+function refuse(reason: string): never {
+  throw new LoginFailedError('denied', 'permission denied', reason);
+}
+
+function findLoginService(host: Reader, call: Call, grant: LoginGrant): ServiceRecord | undefined {
+  const role = grant.role?.toLowerCase() ?? '';
+  if (!role.startsWith(serviceRolePrefix)) return undefined;
+  const service = readServiceRecord(
+    host.state(getCallScope(call).mounts.service),
+    role.slice(serviceRolePrefix.length),
+  );
+  return service?.loginMount === call.mount.id ? service : undefined;
+}
+
+/** Finds the current or recently deleted service with a SPIFFE ID. An SVID's link to its ID names the minting namespace. */
+function listSvidServices(
+  host: Reader,
+  { provenance = [] }: LoginGrant,
+  id: string,
+): readonly { readonly namespace: string; readonly name: string }[] {
+  const name = /^spiffe:\/\/[^/]+\/service\/([a-z\d-]+)$/.exec(id)?.[1];
+  if (name === undefined) return [];
+  return provenance.flatMap(({ principal }) => {
+    const namespace = parsePrincipal(principal, 'login')?.namespace;
+    if (namespace === undefined || principal !== derivePrincipal(namespace, 'login', id)) return [];
+    const state = host.state(getNamespaceMounts(namespace).service);
+    return (readServiceRecord(state, name) ?? readRevokedMs(state, name)) === undefined ? [] : { namespace, name };
+  });
+}
+
+/** The subject's entity is only linked, like that of a host, so that its containment covers the service's token. */
+function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: string): ConfinedLogin {
+  const { mount, now, random } = call;
+  const alias = { name: grant.alias?.name ?? '', metadata: {} };
+  const timeMs = getLogTimeMs(call);
+  if (
+    isBlocked(host.state(clusterMounts.token), () => [createLink(deriveLoginPathPrincipal(mount, alias.name), timeMs)])
+  )
+    refuse('the login derives from a contained principal');
+  const state = host.state(getCallScope(call).mounts.identity);
+  const subject = resolveLoginEntity({
+    state,
+    mountAccessor: mount.accessor,
+    login: { alias, groups: [] },
+    now,
+    random,
+  });
+  const links = appendIdentityLinks([], { mount, alias, entityId: subject.entityId }, timeMs);
+  return {
+    grant: {
+      ...grant,
+      alias: { name: serviceAliasPrefix + service, metadata: {} },
+      groups: [],
+      provenance: [...(grant.provenance ?? []), ...links],
+    },
+    subjectFacts: subject.isNew ? subject.facts : [],
+  };
+}
+
+function isFromHostGroup(host: Reader, call: Call, { provenance = [] }: LoginGrant, group: string): boolean {
+  const state = ignoreConflicts(host.state(getCallScope(call).mounts.identity), 'a host never changes its group');
+  const minter = readEntity(state, toLinkedEntities(provenance).at(-1)?.entityId ?? '');
+  const prefix = formatMetadataAlias(getHostGroupRoleName(group), '');
+  return minter?.aliasIds.some((id) => readAlias(state, id)?.name.startsWith(prefix)) === true;
+}

@@ -1,0 +1,24 @@
+import type { ServicePlace } from '@lockstep/contract/service-reports';
+import { expect, test } from 'vitest';
+import { getLoginMount, isPlaceAllowed, parseAllowedPlaces } from './places.ts';
+
+const github = (repository: string, branch = 'main') => ({ github: { repository, branch } });
+
+test.each<[ServicePlace, ServicePlace, boolean]>([
+  [{ hosts: 'web' }, { hosts: 'web-2' }, false],
+  [{ hosts: 'web-*' }, { hosts: 'web-2' }, true],
+  [{ kubernetes: 'shop/*' }, { kubernetes: 'shop/orders' }, true],
+  [{ kubernetes: 'shop/*' }, { kubernetes: 'shop-2/orders' }, false],
+  [{ kubernetes: '*' }, { kubernetes: 'shop/orders', mount: 'staging' }, false],
+  [github('acme/shop'), { ...github('acme/shop'), mount: 'jwt' }, true],
+  [github('acme/shop'), github('acme/shop', 'Main'), false],
+  [github('acme/shop'), { gitlab: github('acme/shop').github }, false],
+  [github('acme/*', 'release/*'), github('acme/shop', 'release/1'), true],
+])('the entry %j allows %j: %s', (entry, place, expected) => {
+  expect(isPlaceAllowed(parseAllowedPlaces([entry]), place, getLoginMount(place))).toBe(expected);
+});
+
+test.each([{}, github('acme*'), github('*/shop'), { kubernetes: '*', mount: '*' }, { github: { repository: 'a/b' } }])(
+  'rejects the entry %j',
+  (entry) => expect(() => parseAllowedPlaces([entry])).toThrow('runs_on.0'),
+);

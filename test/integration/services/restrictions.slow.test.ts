@@ -1,0 +1,105 @@
+// A team's write never lifts what an administrator has put on a derived object.
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { readCheck } from './diagnosis.fixture.ts';
+import { createShopTenant, job, jobClaims, rule } from './team.fixture.ts';
+
+let node: TestNode;
+let tenants = 0;
+
+beforeAll(async () => {
+  node = await startTestNode();
+});
+afterAll(() => node.close());
+
+const path = 'sys/services/shop-orders';
+const inJob = { owner: 'shop', runs_on: job };
+const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
+const createShop = () => createShopTenant(new Session(node, node.rootToken), `tenant-${++tenants}`);
+const loginRole = 'auth/jwt/role/service-shop-orders';
+const policyPath = 'sys/policies/acl/service/shop-orders';
+const files = { tls: { from: 'pki/issue/web', common_name: 'a.example.com', format: 'pem' } };
+const tokenLimits = { token_bound_cidrs: ['127.0.0.0/8'], token_ttl: 60, token_max_ttl: 600, token_num_uses: 9 };
+
+test.each([
+  [loginRole, inJob, { ...tokenLimits, bound_subject: 'job', bound_claims: { ...jobClaims, environment: 'prod' } }],
+  ['spiffe/role/service-shop-orders', inJob, { ttl: 120, jwt_ttl: 60, use_jti_claim: true }],
+  ['pki/roles/service-shop-orders', inJob, { ttl: 60, max_ttl: 600, client_flag: false }],
+  ['spiffe/role/hosts-web', onHosts, { ttl: 120 }],
+  ['auth/approle/role/hosts-web', onHosts, { secret_id_bound_cidrs: ['127.0.0.0/8'], token_period: 60 }],
+])('%s keeps its restrictions through a write, a change and a deletion', async (object, bare, restrictions) => {
+  const { admin, team } = await createShop();
+  await team.write(path, { ...bare, files });
+  await admin.send(object.startsWith('pki/') ? 'PATCH' : 'POST', object, restrictions);
+  for (const change of [() => undefined, () => team.write(path, bare), () => team.send('DELETE', path)]) {
+    await change();
+    await team.write(path, { ...bare, files });
+    expect(await admin.read('data', object)).toMatchObject(restrictions);
+  }
+  expect((await readCheck(team)).steps.filter(({ kind }) => kind === 'derived')).toMatchObject([{ result: 'ok' }]);
+  await admin.send('DELETE', path);
+  await team.write(path, { ...bare, files });
+  expect(await admin.read('data', object)).not.toMatchObject(restrictions);
+});
+
+test('the restrictions of a login role move with the service, or prevent the move', async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  await admin.write(loginRole, tokenLimits);
+  for (const [mount, place] of Object.entries({
+    kubernetes: { kubernetes: 'a/b' },
+    spiffe: { hosts: 'web' },
+    jwt: job,
+  })) {
+    await team.write(path, { owner: 'shop', runs_on: place });
+    expect(await admin.read('data', `auth/${mount}/role/service-shop-orders`)).toMatchObject(tokenLimits);
+  }
+  await admin.write(loginRole, { bound_claims: { ...jobClaims, environment: 'prod' } });
+  await team.write(path, { owner: 'shop', runs_on: { github: { repository: 'acme/shop', branch: 'next' } } });
+  expect(await admin.read('data.bound_claims', loginRole)).toEqual({
+    ...jobClaims,
+    ref: 'refs/heads/next',
+    environment: 'prod',
+  });
+  expect((await team.call('POST', path, onHosts)).text).toContain('an administrator has edited in bound_claims');
+  await admin.write(path, onHosts);
+  expect(await admin.read('data', 'auth/spiffe/role/service-shop-orders')).toMatchObject(tokenLimits);
+});
+
+test.each([policyPath, 'sys/policies/acl/hosts-web'])('%s keeps an appended deny rule', async (object) => {
+  const { admin, team } = await createShop();
+  const denial = rule('flat/shop/a', 'deny');
+  await team.write(path, onHosts);
+  await admin.write(object, { policy: String(await admin.read('data.policy', object)) + denial });
+  await team.write(path, { ...onHosts, env: { A: 'flat/shop/a', B: 'flat/shop/b' } });
+  for (const text of [denial, 'flat/shop/b']) expect(await admin.read('data.policy', object)).toContain(text);
+});
+
+test('only sudo undoes another edit, or takes it to another place', async () => {
+  const { admin, team } = await createShop();
+  const policy = rule('flat/other', 'read');
+  await team.write(path, onHosts);
+  await admin.write(policyPath, { policy });
+  await team.write(path, onHosts);
+  expect(await admin.read('data.policy', policyPath)).toBe(policy);
+  for (const change of [{ env: { A: 'flat/shop/a' } }, { runs_on: { hosts: 'other' } }])
+    expect((await team.call('POST', path, { ...onHosts, ...change })).text).toContain('has edited in policy');
+  await team.send('DELETE', path);
+  expect((await team.call('POST', path, onHosts)).text).toContain('has edited in policy');
+  await admin.write(path, onHosts);
+  await team.write(path, inJob);
+});
+
+test("a service leaves a group's edited SPIFFE role, and cannot return to it", async () => {
+  const { admin, team } = await createShop();
+  for (const name of ['orders', 'cart', 'web']) await team.write(`sys/services/shop-${name}`, onHosts);
+  await admin.write('spiffe/role/hosts-web', { allowed_workloads: ['shop-cart', 'shop-web'] });
+  await team.send('DELETE', path);
+  await team.call('POST', path, onHosts);
+  await team.send('DELETE', 'sys/services/shop-web');
+  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-cart']);
+  await team.send('DELETE', 'sys/services/shop-cart');
+  expect((await admin.call('GET', 'spiffe/role/hosts-web')).text).not.toContain('shop-');
+});

@@ -1,0 +1,224 @@
+// A service's credentials reach no other entity or role.
+import { createPublicKey } from 'node:crypto';
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { Client, createCsr } from '../containment/fleet.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import {
+  createShopTenant,
+  job,
+  jobClaims,
+  logInAsHost,
+  logInAsJob,
+  logInOnHost,
+  logInWithJwt,
+  rule,
+} from './team.fixture.ts';
+
+let node: TestNode;
+let tenants = 0;
+
+beforeAll(async () => {
+  node = await startTestNode({ hasTls: true });
+});
+afterAll(() => node.close());
+
+const path = 'sys/services/shop-orders';
+const inJob = { owner: 'shop', runs_on: job };
+const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
+const createShop = () => createShopTenant(new Session(node, node.rootToken), `tenant-${++tenants}`);
+const readEntityId = (session: Session) => session.read('data.entity_id', 'auth/token/lookup-self').then(String);
+const readAccessor = (admin: Session, mount: string) => admin.read('data.accessor', `sys/auth/${mount}`).then(String);
+const infraRole = { role_type: 'jwt', user_claim: 'sub', bound_audiences: ['lockstep'] };
+const mint = { audience: 'lockstep', workload: { name: 'shop-orders' } };
+
+async function joinBilling(admin: Session, entityId: string): Promise<void> {
+  await admin.write('flat/billing', { key: 'secret' });
+  await admin.write('sys/policies/acl/billing', { policy: rule('flat/billing', 'read') });
+  await admin.write('identity/group/name/billing', { policies: ['billing'], member_entity_ids: [entityId] });
+}
+
+test.each([
+  [job, jobClaims],
+  [{ gitlab: job.github }, { project_path: 'acme/shop', ref: 'main', ref_type: 'branch' }],
+])("a job in %j shares no entity with another role's job, in either order", async (place, claims) => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await team.write(path, { owner: 'shop', runs_on: place });
+  const early = await logInAsJob(admin, 'shop-orders', claims);
+  const infra = await logInWithJwt(admin, 'infra', {});
+  await joinBilling(admin, await readEntityId(infra));
+  const late = await logInWithJwt(admin, 'Service-Shop-Orders', claims);
+  expect(await Promise.all([infra, early, late].map((one) => one.status('GET', 'flat/billing')))).toEqual([
+    200, 403, 403,
+  ]);
+});
+
+test('a pod does not get the entity of its service account', async () => {
+  const cluster = await startApiServer(Date.now);
+  onTestFinished(() => cluster.close());
+  await new Session(node, node.rootToken).write('sys/config/namespace-access', { allowed_addresses: '127.0.0.1' });
+  const { admin, team } = await createShop();
+  await admin.write('auth/kubernetes/config', {
+    kubernetes_host: cluster.url,
+    kubernetes_ca_cert: certificate,
+    token_reviewer_jwt: await cluster.accounts.token('kube-system/reviewer'),
+    disable_local_ca_jwt: true,
+  });
+  await admin.write('auth/kubernetes/role/infra', {
+    bound_service_account_names: 'web',
+    bound_service_account_namespaces: 'shop',
+    audience: 'infra',
+  });
+  await team.write(path, { owner: 'shop', runs_on: { kubernetes: 'shop/web' } });
+  const logIn = async (role: string, audience: string): Promise<Session> => {
+    const jwt = await cluster.accounts.token('shop/web', { audience });
+    return admin.as(await admin.as('').writeFor('auth.client_token', 'auth/kubernetes/login', { role, jwt }));
+  };
+  await joinBilling(admin, await readEntityId(await logIn('infra', 'infra')));
+  expect(await (await logIn('service-shop-orders', 'lockstep')).status('GET', 'flat/billing')).toBe(403);
+});
+
+test("a service's login and renewal change no other entity's metadata or external groups", async () => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', { ...infraRole, groups_claim: 'teams', claim_mappings: { tier: 'tier' } });
+  const id = await admin.writeFor('data.id', 'identity/group', { name: 'ops', type: 'external' });
+  await admin.write('identity/group-alias', {
+    name: 'ops',
+    canonical_id: id,
+    mount_accessor: await readAccessor(admin, 'jwt'),
+  });
+  const entity = `identity/entity/id/${await readEntityId(await logInWithJwt(admin, 'infra', { teams: ['ops'], tier: 'a' }))}`;
+  const before = await admin.read('data', entity);
+  await team.write(path, inJob);
+  await (await logInAsJob(admin, 'shop-orders')).write('auth/token/renew-self');
+  expect(await admin.read('data', entity)).toEqual(before);
+});
+
+test("a template of the default policy does not expand to the job's subject", async () => {
+  const { admin, team } = await createShop();
+  const policy = rule(`flat/{{identity.entity.aliases.${await readAccessor(admin, 'jwt')}.name}}`, 'read');
+  await admin.write('sys/policies/acl/default', { policy });
+  await admin.write('flat/job', { key: 'secret' });
+  await team.write(path, inJob);
+  expect(await (await logInAsJob(admin, 'shop-orders')).status('GET', 'flat/job')).toBe(403);
+});
+
+test("another role cannot log in with a service's alias", async () => {
+  const { admin } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await expect(logInWithJwt(admin, 'infra', { sub: 'Lockstep-Service:shop-orders' })).rejects.toThrow('"status":403');
+});
+
+test("disabling or containing the subject's entity stops its logins to a service", async () => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await team.write(path, inJob);
+  const service = await logInAsJob(admin, 'shop-orders');
+  const principal = await readEntityId(await logInWithJwt(admin, 'infra', {}));
+  await admin.write(`identity/entity/id/${principal}`, { disabled: true });
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  await admin.write(`identity/entity/id/${principal}`, { disabled: false });
+  await admin.write('sys/containment/contain', { principal });
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  expect(await service.status('GET', path)).toBe(403);
+});
+
+test("containing a job's subject lists what it read as a service", async () => {
+  const { admin, team } = await createShop();
+  await admin.write('flat/shop/a', { key: 'secret' });
+  await team.write(path, { ...inJob, env: { A: 'flat/shop/a' } });
+  await (await logInAsJob(admin, 'shop-orders')).send('GET', 'flat/shop/a');
+  const principal = 'login:jwt/job';
+  await admin.write('sys/containment/contain', { principal });
+  await expect
+    .poll(async () => JSON.stringify(await admin.write('sys/containment/status', { principal })))
+    .toContain('flat/shop/a');
+});
+
+test.each([inJob, onHosts])(
+  'a name that is used again does not inherit the grants of its entity: %j',
+  async (first) => {
+    const { admin, team } = await createShop();
+    await team.write(path, first);
+    const service = await (first === inJob
+      ? logInAsJob(admin, 'shop-orders')
+      : logInOnHost(await logInAsHost(admin, 'web'), 'web', 'shop-orders'));
+    await joinBilling(admin, await readEntityId(service));
+    await team.write(path, first);
+    await team.send('DELETE', path);
+    for (const next of [inJob, onHosts])
+      expect((await team.call('POST', path, next)).text).toContain('would log in as the entity');
+    await admin.write(path, first);
+  },
+);
+
+test("a service's SVID logs in to no other role, also after the service is deleted", async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  const service = await logInAsJob(admin, 'shop-orders');
+  const jwt = await service.writeFor('data.token', 'spiffe/role/service-shop-orders/mintjwt', { audience: 'lockstep' });
+  await admin.write('spiffe/role/other', { template: '/service/undeclared' });
+  const other = await admin.writeFor('data.token', 'spiffe/role/other/mintjwt', { audience: 'lockstep' });
+  await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
+  const child = await admin.createTenant('child');
+  const [key] = JSON.parse((await admin.call('GET', 'spiffe/.well-known/keys')).text).keys;
+  await child.write('sys/auth/jwt', { type: 'jwt' });
+  await child.write('auth/jwt/config', {
+    jwt_validation_pubkeys: [createPublicKey({ key, format: 'jwk' }).export({ type: 'spki', format: 'pem' })],
+    jwt_supported_algs: ['ES256'],
+  });
+  await child.write('auth/jwt/role/all', infraRole);
+  const logIn = async (svid: string): Promise<readonly number[]> => [
+    await admin.as('').status('POST', 'auth/spiffe/login', { role: 'all', jwt: svid }),
+    await child.as('').status('POST', 'auth/jwt/login', { role: 'all', jwt: svid }),
+  ];
+  expect(await logIn(other)).toEqual([200, 200]);
+  expect(await logIn(jwt)).toEqual([403, 403]);
+  await team.send('DELETE', path);
+  expect(await logIn(jwt)).toEqual([403, 403]);
+});
+
+test("a service's X.509-SVID logs in only to its own role", async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, onHosts);
+  await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
+  const host = await logInAsHost(admin, 'web');
+  const cert = await host.writeFor('data.certificate', 'spiffe/role/hosts-web/mintx509', {
+    csr: createCsr('a'),
+    workload: mint.workload,
+  });
+  const client = new Client({ node, token: '', namespace: admin.namespace, cert });
+  const logIn = async (role: string) => (await client.send('auth/spiffe/login', { role })).status;
+  expect([await logIn('service-shop-orders'), await logIn('all')]).toEqual([200, 403]);
+});
+
+test('a host of the former group cannot log in with an SVID that is newer than the move', async () => {
+  const { admin, team } = await createShop();
+  for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
+  const host = await logInAsHost(admin, 'web');
+  await team.write(path, { owner: 'shop', runs_on: { hosts: 'other' } });
+  // A request sees this role until the move has committed.
+  await admin.write('spiffe/role/hosts-web', { allowed_workloads: ['shop-orders'] });
+  await expect(logInOnHost(host, 'web', 'shop-orders')).rejects.toThrow('permission denied');
+});
+
+test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => {
+  const { admin, team } = await createShop();
+  const names = { common_name: 'a.example.com' };
+  await team.write(path, { ...onHosts, files: { tls: { from: 'pki/issue/web', ...names, format: 'pem' } } });
+  await team.write('sys/services/shop-job', inJob);
+  const other = await admin.grant(
+    'other',
+    rule('pki/*', 'update') + rule('pki/issue/web', 'deny') + rule('spiffe/role/+/mintjwt', 'update'),
+  );
+  expect([
+    await other.status('POST', 'pki/issue/service-shop-orders', names),
+    await other.status('POST', 'pki/issuer/default/issue/service-shop-orders', names),
+    await other.status('POST', 'spiffe/role/Hosts-Web/mintjwt', mint),
+    await other.status('POST', 'spiffe/role/service-shop-job/mintjwt', { audience: 'lockstep' }),
+  ]).toEqual([403, 403, 403, 403]);
+});
