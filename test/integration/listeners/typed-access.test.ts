@@ -349,6 +349,9 @@ test('checks a service, and reports its denials', async () => {
     ok: false,
     steps: [{ result: 'failed', missing_secret: { mount: 'secret', path: 'orders', fields: ['key'] } }],
   });
+  expect(await call(`${service}/ConfirmService`, { name: 'orders', version: 1 }, options)).toMatchObject({
+    warnings: [expect.stringContaining('awaits no confirmation')],
+  });
   expect(await call(`${service}/GetServiceStatus`, { name: 'orders' }, options)).toMatchObject({
     credentials: { tokens: 1 },
     denials: [{ operation: 'read', path: 'secret/other' }],

@@ -14,9 +14,9 @@ const service = {
   watched: [{ apiPath: 'kv/shop', isListable: true }],
   loginMount: 'recorded',
   pkiMounts: ['pki/'],
-  placeLinks: links,
-  authorLinks: links,
-  movedMs: 2,
+  placeLinks: [],
+  authorLinks: [],
+  movedMs: 0,
 };
 
 const facts: readonly ServiceFact[] = [
@@ -32,9 +32,19 @@ const facts: readonly ServiceFact[] = [
   { type: 'revocationExpired', name: 'gone' },
 ];
 
+const ownerFacts: readonly ServiceFact[] = [
+  ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
+    { type: 'ownerWritten', name, groupId: name, placesJson: '[{"hosts":"web"}]' },
+    { type: 'editsRetained', key: name, editsJson: '{"restrictions":{"ttl":60},"otherFields":[]}' },
+  ]),
+  { type: 'serviceWritten', name: 'kept', ...service, placeLinks: links, authorLinks: links, movedMs: 2 },
+  { type: 'ownerDeleted', name: 'gone' },
+  { type: 'editsRetained', key: 'gone', editsJson: '' },
+];
+
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
-export const serviceScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
+export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts].map((fact) => ({
   mount: rootNamespaceMounts.service,
-  factVersion: 9,
+  factVersion: ownerFacts.includes(fact) ? 9 : 8,
   fact: serviceFacts.encode(fact),
 }));

@@ -76,12 +76,9 @@ describe('a service that the principal placed', () => {
     const service = await logIn();
     await admin.write('sys/policies/acl/default', { policy: rule('auth/token/create-orphan', 'update') });
     const orphan = admin.as(await service.writeFor('auth.client_token', 'auth/token/create-orphan'));
-    const jwt = await service.writeFor('data.token', `spiffe/role/service-${name}/mintjwt`, { audience: 'lockstep' });
-    await admin.write('auth/spiffe/role/any', { workload_id_patterns: 'service/*' });
-    await admin.as('').write('auth/spiffe/login', { role: 'any', jwt });
+    await service.write(`spiffe/role/service-${name}/mintjwt`, { audience: 'lockstep' });
     const status = await operator.contain('ann');
     await expect(logIn()).rejects.toThrow(denied);
-    await expect(admin.as('').write('auth/spiffe/login', { role: 'any', jwt })).rejects.toThrow(denied);
     expect(await canRead(orphan)).toBe(false);
     expect(listPaths(status.valid_elsewhere)).toEqual([`spiffe/role/service-${name}/mintjwt`]);
   });
@@ -94,13 +91,14 @@ describe('a service that the principal placed', () => {
     const mint = () =>
       host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', { audience: 'lockstep', workload: { name } });
     const [jwt, cart] = [await mint(), await logInOnHost(host, 'web', 'shop-cart')];
-    await admin.write('auth/spiffe/role/any', { workload_id_patterns: 'service/*' });
     if (isDeleted) await ann.send('DELETE', path);
     const status = await operator.contain(ann.token);
-    await expect(admin.as('').write('auth/spiffe/login', { role: 'any', jwt })).rejects.toThrow(denied);
     await expect(mint()).rejects.toThrow(isDeleted ? 'workload' : 'suspended');
     expect(await canRead(cart)).toBe(true);
     expect(listPaths(status.valid_elsewhere)).toEqual(['spiffe/role/hosts-web/mintjwt']);
+    await (isDeleted ? bob.write(path, onHosts) : confirm(bob));
+    await expect(admin.as('').write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow(denied);
+    expect(await canRead(await logInOnHost(host, 'web', name))).toBe(true);
   });
 
   test.for(['moved back', 'deleted'])('has its reads listed although it was %s', async (how) => {

@@ -62,7 +62,7 @@ export function listAuthorLinks({ placeLinks, authorLinks }: ServiceRecord): rea
   return [...placeLinks, ...authorLinks];
 }
 
-export function findService(host: Reader, namespace: NamespaceId, name: string): ServiceRecord | undefined {
+function findService(host: Reader, namespace: NamespaceId, name: string): ServiceRecord | undefined {
   return readServiceRecord(host.state(getNamespaceMounts(namespace).service), name);
 }
 
