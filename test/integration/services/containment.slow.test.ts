@@ -42,7 +42,7 @@ async function createShop(given?: Session) {
   return { admin, ann: ann.session, bob: bob.session, operator: new Client({ node, namespace: admin.namespace }) };
 }
 
-describe('a service that the principal placed', () => {
+describe.concurrent('a service that the principal placed', () => {
   test.for(['token', 'entity'])('is suspended by the containment of her %s, until a confirmation', async (kind) => {
     const { admin, ann, bob, operator } = await createShop();
     const principal = kind === 'token' ? ann.token : 'ann';
@@ -182,7 +182,7 @@ test.for(['service', 'host'])('lists the reads of a deleted %s of a token withou
   expect(listPaths((await operator.contain(thief.token)).replace)).toContain(secret);
 });
 
-describe('a service that keeps running', () => {
+describe.concurrent('a service that keeps running', () => {
   const approve = (admin: Session, place: object) => admin.write('sys/service-owners/shop', { runs_on: [place] });
 
   test.for(['an owner record', 'a colleague'])('awaits a confirmation if %s chose its place', async (who) => {
