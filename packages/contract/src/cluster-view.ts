@@ -46,6 +46,8 @@ export interface ClusterView {
   readonly isContained: (links: readonly Link[]) => boolean;
   /** Reports whether a login satisfies the current MFA enforcements of the call's namespace and its ancestors. */
   readonly satisfiesMfa: (login: EarlierLogin) => boolean;
+  /** Returns the links that an SVID inherits from the service which has its ID. Any other ID has none. */
+  readonly listServiceLinks: (spiffeId: string) => readonly Link[];
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

@@ -139,6 +139,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time' | 'getExternalKe
   signProvenance: () => undefined,
   isContained: () => false,
   satisfiesMfa: () => true,
+  listServiceLinks: () => [],
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,

@@ -12,6 +12,12 @@ export const pathLengthMax = 256;
 export const variableNameLengthMax = 100;
 /** Maximum peers of a service. */
 export const peersMax = 256;
+/** Maximum entries of an owner record's `runs_on`. Each write and check of a service compares its place with all. */
+export const ownerPlacesMax = 256;
+/** Maximum size of those entries in JSON, which bounds the time to parse them. */
+export const ownerPlacesBytesMax: number = 32 * 1024;
+/** Maximum groups with an owner record for a caller who names another owner. The write compiles the ACL of each. */
+export const recordedGroupsPerCallerMax = 16;
 /** Maximum services of a host group, which is the size of `allowed_workloads` in a SPIFFE role. */
 export const servicesPerHostGroupMax = 256;
 /** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */
@@ -23,6 +29,10 @@ export const servicesPerNamespaceMax = 5_000;
  * bytes and on words. Agents poll the secrets whose rules do not fit.
  */
 export const optionalHostRulesBytesMax: number = 256 * 1024;
+/** Maximum links of whoever places a service. Its credentials inherit them, and need the other half of their 40 links. */
+export const placeLinksMax = 20;
+/** Links that a service keeps of its latest authors. A containment lists an earlier author's write as an ordinary change. */
+export const authorLinksMax = 64;
 
 /** TTL of a service's tokens, and period of a host's. */
 export const tokenTtlSeconds = 3_600;

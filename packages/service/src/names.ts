@@ -1,6 +1,6 @@
 // The fixed names of the mounts that services use, and of the objects that derive from them.
 import { fieldError } from '@lockstep/contract/errors';
-import { nameLengthMax } from './limits.ts';
+import { nameLengthMax, pathLengthMax } from './limits.ts';
 
 export const spiffeMount = 'spiffe/';
 export const spiffeAuthMount = 'auth/spiffe/';
@@ -12,6 +12,9 @@ export const loginAudience = 'lockstep';
 export const servicePolicyPrefix = 'service/';
 export const serviceRolePrefix = 'service-';
 
+/** Starts the alias of a service's entity in a Kubernetes or JWT mount. No other login may use such an alias. */
+export const serviceAliasPrefix = 'lockstep-service:';
+
 export const getServicePolicyName = (service: string): string => servicePolicyPrefix + service;
 
 /** Returns the name of a service's login role, SPIFFE role and PKI roles. */
@@ -21,6 +24,8 @@ export const getServiceRoleName = (service: string): string => serviceRolePrefix
 export const getHostGroupRoleName = (group: string): string => `hosts-${group}`;
 
 export const getServicePath = (service: string): string => `sys/services/${service}`;
+
+export const getOwnerRecordPath = (owner: string): string => `sys/service-owners/${owner}`;
 
 /** Returns the path of a service's SPIFFE ID. */
 export const getServiceIdPath = (service: string): string => `/service/${service}`;
@@ -39,3 +44,11 @@ export function requireName(field: string, name: string): string {
   if (!namePattern.test(name)) throw fieldError(field, `must be ${nameRule}`);
   return name;
 }
+
+/** Has no character with a meaning in a policy's path, in HCL or in a URL. */
+export const pathPattern: RegExp = new RegExp(
+  `^(?=.{1,${pathLengthMax}}$)(?!(.*/)?\\.\\.?(/|$))[\\w.@=:~-]+(/[\\w.@=:~-]+)*$`,
+);
+
+/** Describes {@link pathPattern}. */
+export const pathRule: string = `up to ${pathLengthMax} letters, digits and _.@=:~-/, without a wildcard, a template or a final slash`;

@@ -143,6 +143,13 @@ test('doctor reports an edited object, a lost need and a narrowed PKI role', asy
   ]);
 });
 
+test('doctor warns until an owner has a record', async () => {
+  expect((await lockstep('doctor', root)).out).toMatch(/^warning +1 owner can place services anywhere, such as shop/m);
+  await root.write('sys/service-owners/shop', { runs_on: [job] });
+  expect((await lockstep('doctor', root)).out).not.toContain('anywhere');
+  await root.send('DELETE', 'sys/service-owners/shop');
+});
+
 describe('compare', () => {
   let pipeline: Session;
   const listMissing = async (line: string, session = pipeline): Promise<readonly unknown[]> => {
@@ -247,4 +254,18 @@ test('status, host list and doctor show a host that has stopped reporting', asyn
   expect((await lockstep('service status shop-api', root)).out).toMatch(/web-2 .* silent, version 2, as of 1\dm ago/);
   expect((await lockstep('host list', root)).out).toMatch(/web-2 +web +silent .* shop-api \(not ready\)/);
   expect((await lockstep('doctor', root)).out).toMatch(/warning +2 hosts stopped reporting, such as web-1/);
+});
+
+test('contain names the services that it suspends first, and confirm resumes them', async () => {
+  const admin = await root.createTenant('contained');
+  await createShop(admin);
+  const run = (command: string, rest: string) => lockstep(`${command} -namespace=contained ${rest}`, admin);
+  expect((await run('contain', 'member-of-shop')).err).toMatch(
+    /^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s,
+  );
+  expect((await run('contain', '-yes member-of-shop')).out).toContain('Suspended services: shop-orders');
+  expect((await run('service confirm', 'shop-orders')).err).toMatch(/github acme\/shop.*was not confirmed/s);
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
+  expect(await run('service confirm', '-yes shop-orders')).toMatchObject({ code: 0 });
+  await logInAsJob(admin, 'shop-orders');
 });

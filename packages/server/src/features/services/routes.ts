@@ -1,7 +1,15 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
-import { bodyField, booleanField, listField, objectField, refuseNulls, textField } from '@lockstep/contract/fields';
+import {
+  bodyField,
+  booleanField,
+  integerField,
+  listField,
+  objectField,
+  refuseNulls,
+  textField,
+} from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { peersMax } from '@lockstep/service/limits';
 import { parseDefinition } from '@lockstep/service/parse-definition';
@@ -10,9 +18,10 @@ import { type ServiceFact, serviceFacts } from '../../apply/services/facts.gener
 import { servicePrefix } from '../../apply/services/records.ts';
 import type { Host } from '../../request/host.ts';
 import { getCallScope } from '../../request/scope.ts';
+import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
 import { runRevocationTimer } from './revoke-tokens.ts';
-import { deleteService, writeService } from './write-service.ts';
+import { confirmService, deleteService, writeService } from './write-service.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -38,7 +47,7 @@ export function createServiceRoutes(host: Host, diagnosisRoutes: readonly Route<
     kind: serviceEngine.kind,
     description: serviceEngine.description,
     facts: serviceFacts,
-    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...diagnosisRoutes],
+    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...createOwnerRoutes(host), ...diagnosisRoutes],
     due: (call, key) => runRevocationTimer(host, call, key),
     timers: [{ prefix: '', class: 'exempt' }],
     apply: () => {
@@ -60,6 +69,16 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
         const unknown = { ...body, name: undefined, dry_run: undefined };
         return writeService(host, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },
+    }),
+    route({
+      operation: 'write',
+      path: 'services/:name/confirm',
+      summary: "Confirm a contained principal's changes to a service, and end its suspension",
+      fields: {
+        name,
+        version: integerField({ description: 'Version of the definition that was reviewed', required: true }),
+      },
+      handle: (call, fields) => confirmService(host, call, fields.name, fields.version),
     }),
     route({
       operation: 'delete',

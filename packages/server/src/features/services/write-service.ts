@@ -9,9 +9,9 @@ import type { ServiceDryRun } from '@lockstep/contract/service-reports';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
-import { getLoginMount } from '@lockstep/service/login-role';
+import { getLoginMount } from '@lockstep/service/places';
 import { listNeeds } from '@lockstep/service/needs';
-import type { ParsedService } from '@lockstep/service/parse-definition';
+import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
@@ -21,8 +21,11 @@ import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
-import { listOwnerViolations, requireCallerHasNeeds, requireMembership } from './ownership.ts';
-import { formatService, readService, type StoredService, toStoredService } from './read-services.ts';
+import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
+import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
+import { isSuspended } from '../../request/service-links.ts';
+import { type Authorship, buildRescans, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
+import { requireUneditedEntities } from './service-entity.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -50,26 +53,65 @@ export async function writeService(
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
   const expansion = await expandIfAllowed(requests, service);
-  const derived = await reconcileObjects(
-    requests,
-    expansion.objects,
-    before?.derived ?? [],
-    ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
-  );
+  const isTransfer = checkTransfer(requests, { ...service, ...expansion }, before);
+  const derived = await reconcileObjects(requests, expansion.objects, before?.derived ?? [], {
+    refuse: ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
+    isTransfer,
+  });
   await updateHostGroups(requests, service, expansion, before);
   if (isDryRun) {
     const objects = expansion.objects.map(({ path, data }) => ({ path, data }));
     return { reply: { data: { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun } };
   }
-  const record = { ...buildRecord(requests, service, expansion, before), derived };
-  const reply = { data: formatService(host, requests.scope, toStoredService(record)) };
-  const parentFacts = await requests.finish();
+  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
+  const content = { ...buildRecord(requests, service, expansion, before), derived };
+  const record = { ...content, ...recordAuthor(call, before, { ...content, hasMoved }) };
+  const finding = checkAuthors(host, call, record);
+  const reply = {
+    data: formatService(host, requests.scope, toStoredService(record)),
+    ...(finding && { warnings: [`${finding.message}; ${finding.next_step}`] }),
+  };
+  const parentFacts = [...(hasMoved ? buildRescans(host, call, before) : []), ...(await requests.finish())];
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
-  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
   const facts = [{ type: 'serviceWritten', ...record } as const, ...(hasMoved ? [buildRevocation(before)] : [])];
   return { facts, parentFacts, events: [buildEvent('write', name)], reply };
+}
+
+/**
+ * Confirms what contained principals have changed in a service, and so ends its suspension. The caller must be allowed to
+ * declare the same service.
+ *
+ * @param version - The version that the caller has reviewed.
+ */
+export async function confirmService(
+  host: Host,
+  call: Call,
+  name: string,
+  version: number,
+): Promise<Decision<ServiceFact>> {
+  const requests = new NestedRequests(host, call);
+  const service = requireService(host, requests.scope, name);
+  requireMembership(host, call, name, service.definition.owner);
+  if (version !== service.version)
+    throw new ServiceError(
+      name,
+      [],
+      `has version ${service.version}, not ${version}; review it again`,
+      'failed-precondition',
+    );
+  const authorship = replaceContainedAuthors(call, service);
+  if (authorship === undefined)
+    return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
+  await expandIfAllowed(requests, parseDefinition(name, service.definition));
+  // A token with only a link to the service would become valid again.
+  const revocations = isSuspended(host, requests.scope.id, service) ? [buildRevocation(service)] : [];
+  return {
+    facts: [{ type: 'serviceWritten', ...service, ...authorship }, ...revocations],
+    events: [buildEvent('write', name)],
+    reply: {},
+  };
 }
 
 /** Deletes a service and its derived objects, and revokes its tokens. Succeeds if the service does not exist. */
@@ -83,7 +125,7 @@ export async function deleteService(host: Host, call: Call, name: string): Promi
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
     facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: await requests.finish(),
+    parentFacts: [...buildRescans(host, call, service), ...(await requests.finish())],
     events: [buildEvent('delete', name)],
     reply: {},
   };
@@ -96,12 +138,28 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   const needs = listNeeds(service, createMountFinder(host, scope));
   const [violation] = listOwnerViolations(host, scope, { name, owner: definition.owner, needs });
   if (violation !== undefined) throw violation;
+  requireAllowedPlace(host, call, service);
   requireCallerHasNeeds(host, call, name, needs);
   for (const need of needs) {
     const rule = need.kind === 'certificate' ? findNameViolation(host, scope, need) : undefined;
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
   return expandService(service, await loadEnvironment(requests, needs));
+}
+
+/** Reports whether a write gives a service's name to a new owner, place or entity. Throws if the caller may not do that. */
+function checkTransfer(
+  { host, call, scope }: NestedRequests,
+  service: ParsedService & ServiceExpansion,
+  before: StoredService | undefined,
+): boolean {
+  const { owner, runs_on: place } = service.definition;
+  const isSame =
+    before?.definition.owner === owner &&
+    isDeepStrictEqual(before.definition.runs_on, place) &&
+    before.loginMount === findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.id;
+  if (!isSame && call.caller?.hasSudo !== true) requireUneditedEntities(host, scope, service);
+  return !isSame;
 }
 
 async function updateHostGroups(
@@ -126,7 +184,7 @@ function buildRecord(
   { name, definition }: ParsedService,
   { delivery, watched, pkiMounts }: ServiceExpansion,
   before: StoredService | undefined,
-): Omit<ServiceRecord, 'derived'> {
+): Omit<ServiceRecord, 'derived' | keyof Authorship> {
   const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
   const loginMount = findMountByPath(host.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');
