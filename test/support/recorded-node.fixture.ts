@@ -23,7 +23,7 @@ import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { MemberQueries } from '@lockstep/server/features/cluster/member-queries';
 import { defineRegionSealCheck } from '@lockstep/server/features/seals/region-seals';
-import { createReplicatedLog } from '@lockstep/server/request/replicated-log';
+import { createReplicatedLog, type ReplicatedLog } from '@lockstep/server/request/replicated-log';
 import { Host } from '@lockstep/server/request/host';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
 import { MountResourceCache } from '@lockstep/server/request/mount-resource-cache';
@@ -88,6 +88,8 @@ export interface RecordReplayNodeOptions {
   readonly diskBudget?: DiskBudget;
   /** Receives the state machine's fatal errors, which are thrown by default. */
   readonly onFatal?: (error: unknown) => void;
+  /** Wraps the log of the node's host, to delay or drop transactions. */
+  readonly wrapLog?: (log: ReplicatedLog) => ReplicatedLog;
   /** Creates additional built-in mounts. */
   readonly mounts?: (host: Host) => Host['features']['mounts'];
 }
@@ -112,10 +114,11 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   await sealController.autoUnseal(new AbortController().signal);
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
+  const replicatedLog = createReplicatedLog(consensus, pendingWrites);
   const host = new Host({
     state,
     scheduler: new TurnScheduler(),
-    replicatedLog: createReplicatedLog(consensus, pendingWrites),
+    replicatedLog: options.wrapLog?.(replicatedLog) ?? replicatedLog,
     audit,
     offload,
     sealController,

@@ -86,6 +86,8 @@ function refusalHint(
   settings: ClientSettings,
 ): string | undefined {
   if (status === 403) return denialHint(subcode, settings);
+  if (subcode === 'clock-step')
+    return 'Compare the clocks with lockstep time accept -dry-run; see docs/operations/clock.md.';
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';

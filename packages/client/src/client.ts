@@ -75,6 +75,8 @@ export type ErrorSubcode =
   | 'rate-limit-quota'
   /** `unavailable`: the node shed the request. */
   | 'overloaded'
+  /** `unavailable`: a credential's validity depends on a clock step that the cluster has not accepted. */
+  | 'clock-step'
   /** `unavailable`: the client could not connect for its last attempt. */
   | 'not-sent';
 

@@ -1,4 +1,5 @@
 import type { ReadableState } from './state.ts';
+import { rotationOverdueMs } from './scheduled-job.ts';
 
 /** A metric computed at scrape time and combined over all mounts of an engine. */
 export interface EngineGauge {
@@ -12,9 +13,6 @@ export interface EngineGauge {
   /** Returns a number for each label value. Must read only a bounded part of the state. */
   readonly read: (state: ReadableState, nowMs: number) => Promise<{ readonly [value: string]: number }>;
 }
-
-/** Delay after which a rotation step counts as overdue. It exceeds any election or restart. */
-const rotationOverdueMs = 5 * 60_000;
 
 /** The progress of a mount's CA rotation. */
 export interface RotationSummary {

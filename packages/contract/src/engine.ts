@@ -304,6 +304,8 @@ export interface Call {
   readonly state: ReadableState;
   /** The current time for this request, taken from the Raft leader's clock. */
   readonly now: TimeMs;
+  /** How much later the true time may be. An engine that checks or sets a credential's expiry itself must use `clock-step.ts`. */
+  readonly clockStepMs: number;
   readonly random: (size: number) => Buffer;
   readonly mount: MountView;
   /** The mount's namespace. The mount's full API path is `namespace.path + mount.path`. */

@@ -47,6 +47,7 @@ export const errorTable = {
  * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
  * - `rate-limit-quota`: a rate limit quota refused the request before it started.
  * - `overloaded`: the node shed the request before starting it.
+ * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
  */
 export type ErrorSubcode =
   | 'missing-token'
@@ -55,7 +56,8 @@ export type ErrorSubcode =
   | 'unknown-namespace'
   | 'unknown-pki-reference'
   | 'rate-limit-quota'
-  | 'overloaded';
+  | 'overloaded'
+  | 'clock-step';
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and

@@ -1,5 +1,6 @@
 import type { ClusterView } from './cluster-view.ts';
 import { fieldError } from './errors.ts';
+import type { ReadableState } from './state.ts';
 
 /** A background job that the leader runs for a mount: an expired timer (`due`) or a lease revocation (`revoke`). */
 export type ScheduledJob =
@@ -26,7 +27,20 @@ export interface TimerRule {
    * `due` must then set them again. Every other timer keeps its remaining duration.
    */
   readonly isCalendar?: boolean;
+  /**
+   * Returns when the work of the timer `prefix + name` is due according to the engine's records, in milliseconds since the Unix
+   * epoch, or undefined if there is none. If `due` runs before that time and returns no facts, the server sets the timer again.
+   */
+  readonly findDueMs?: (state: ReadableState, name: string) => number | undefined;
+  /**
+   * Marks the timers as rotations, which `lockstep doctor` reports at the API path `rotationPath + name` if they are overdue.
+   * The rule needs `findDueMs`, and each timer's key must be the storage key of a record.
+   */
+  readonly rotationPath?: string;
 }
+
+/** Delay after which a rotation step counts as overdue. It exceeds any election or restart. */
+export const rotationOverdueMs: number = 5 * 60_000;
 
 /** Returns the first rule that matches the timer `key`. */
 export function findTimerRule(rules: readonly TimerRule[] | undefined, key: string): TimerRule | undefined {

@@ -112,6 +112,8 @@ export interface EngineHarness {
   /** Advances the clock by 1 ms, and behaves as if the current state had just been restored or recovered. */
   readonly markRollback: () => void;
   readonly nowMs: () => number;
+  /** Sets `Call.clockStepMs`. */
+  readonly setClockStep: (ms: number) => void;
   /** Closes the engine's cached resources. */
   readonly close: () => Promise<void>;
 }
@@ -213,6 +215,7 @@ export function tryEngine(engine: Engine, options: TryEngineOptions): EngineHarn
     runDue: async () => await runner.runDue(),
     advance: (ms) => runner.advance(ms),
     jump: (ms) => runner.jump(ms),
+    setClockStep: (ms) => void (runner.clockStepMs = ms),
     stabilize: () => void (runner.gapMs = 0),
     rewind: (ms) => runner.rewind(ms),
     markRollback: () => runner.markRollback(),
@@ -232,6 +235,7 @@ class EngineRunner {
   #rollback = neverRolledBack;
   #time: Omit<ClusterTime, 'stableMs'> = { offsetMs: 0, rewinds: [] };
   gapMs = 0;
+  clockStepMs = 0;
   nowMs: number;
 
   constructor(engine: Engine, options: TryEngineOptions) {
@@ -386,6 +390,7 @@ class EngineRunner {
     return {
       state: this.state.readable,
       now: TimeMs(this.nowMs),
+      clockStepMs: this.clockStepMs,
       random,
       mount: buildMountView(this.#options),
       namespace: this.#options.namespace ?? rootNamespaceView,

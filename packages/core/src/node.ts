@@ -27,6 +27,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     stopReplicationWhile: (condition) => {
       node.isReplicationStopped = condition;
     },
+    acceptClockStep: (untilMs) => node.loop.enter(() => node.clocks.acceptStep(untilMs)),
     compactNow: () => node.compaction.compactNow(),
     ...node.leaderRequests.port,
     refetchState: () => node.loop.enter(() => node.state.refetch()),

@@ -37,8 +37,11 @@ export interface Consensus {
   /**
    * Asks a quorum for the current commit index (Raft ReadIndex); concurrent calls are batched. Once `index` is applied
    * locally, the state includes every write acknowledged before this call. `timeMs` is the log time on the leader.
+   * `stepMs` is set while a majority of the voters' clocks is that far ahead of it, after a step that is not accepted yet.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
+  /** Stops delaying the forward step of this node's wall clock, up to `untilMs` (milliseconds since the Unix epoch). */
+  readonly acceptClockStep: (untilMs: number) => void;
   /**
    * Reports that the state machine has synced all entries through `index` to disk. Only those entries may be compacted.
    */
@@ -117,7 +120,7 @@ export type ProposeOutcome =
   | { readonly kind: 'unknown' };
 
 export type ReadOutcome =
-  | { readonly kind: 'confirmed'; readonly index: LogIndex; readonly timeMs: number }
+  | { readonly kind: 'confirmed'; readonly index: LogIndex; readonly timeMs: number; readonly stepMs?: number }
   | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
 
 /**

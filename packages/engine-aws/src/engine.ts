@@ -27,7 +27,7 @@ import { issueUser, renewUser, repeatDeletion, revokeUser } from './iam-users.ts
 import { leasedUserPrefix, orphanScanKey, rolePrefix, rootConfigKey, staticRolePrefix } from './keys.ts';
 import { listNames, nameField } from './names.ts';
 import { scanForOrphans } from './orphans.ts';
-import { findRole, getRootConfig } from './records.ts';
+import { findRole, getRootConfig, findStaticRotationMs } from './records.ts';
 import { readRole, roleFields, writeRole } from './roles.ts';
 import { rotateKey } from './rotate-key.ts';
 import { credentialFields, issueSession, revokeSession } from './sessions.ts';
@@ -112,6 +112,12 @@ export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
   timers: [
     { prefix: orphanScanKey, class: 'exempt' },
     { prefix: leasedUserPrefix, class: 'exempt' },
+    { prefix: staticRolePrefix, rotationPath: 'static-roles/', findDueMs: findStaticRotationMs },
+    {
+      prefix: rootConfigKey,
+      rotationPath: 'config/root',
+      findDueMs: (state, name) => (name === '' ? getRootConfig(state).keys.rotation?.startedMs : undefined),
+    },
   ],
 });
 

@@ -50,3 +50,11 @@ function withRewoundKeys<T extends { readonly keys: UserKeys | undefined }>(reco
   const rotation = keys.rotation && { ...keys.rotation, startedMs: shiftTimeBack(keys.rotation.startedMs, byMs) };
   return { ...record, keys: { ...keys, rotation, rotatedMs: shiftTimeBack(keys.rotatedMs, byMs) } };
 }
+
+/** Returns when a static role's rotation is due. An unfinished one has been due since its start. */
+export function findStaticRotationMs(state: State, name: string): number | undefined {
+  const role = findStaticRole(state, name);
+  if (role === undefined) return undefined;
+  const startedMs = role.keys.rotation?.startedMs;
+  return role.keys.current === undefined ? startedMs : Math.min(startedMs ?? Infinity, getNextRotationMs(role));
+}

@@ -14,7 +14,7 @@ import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fiel
 import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
 import { expireDeletedConnection } from './connections/delete-connection.ts';
-import { rotateRootPasswordIfDue } from './connections/rotate-root.ts';
+import { rotateRootPasswordIfDue, rootRotationTimer } from './connections/rotate-root.ts';
 import { issueCredential } from './credentials/issue-credential.ts';
 import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
 import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
@@ -31,7 +31,7 @@ import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
 import { findStaticRole } from './roles/find-role.ts';
 import { importRoutes } from './rotations/import-routes.ts';
-import { rotateStaticRoleIfDue } from './static-roles/rotate.ts';
+import { rotateStaticRoleIfDue, staticRotationTimer } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
 import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
 
@@ -100,9 +100,5 @@ export const database: Engine = defineEngine<DatabaseFact>({
   findLeasedName: (payload, state) => resolveDatabaseUsername(state, leasedUserCodec.decode(payload).username),
   due: runScheduledJob,
   externalSystem: findConnectionName,
-  timers: [
-    { prefix: orphanedAccountScanJobPrefix, class: 'exempt' },
-    { prefix: connectionStoragePrefix, isCalendar: true },
-    { prefix: staticRoleStoragePrefix, isCalendar: true },
-  ],
+  timers: [{ prefix: orphanedAccountScanJobPrefix, class: 'exempt' }, rootRotationTimer, staticRotationTimer],
 });

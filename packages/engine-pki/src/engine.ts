@@ -270,7 +270,13 @@ export const pki: Engine = defineEngine<PkiFact>({
   isSelfContained: true,
   // Anyone can start ACME's timers, so they must not use up the quota of the namespace's other timers.
   timers: [
-    { prefix: rotationStorageKey, class: 'ca-rotation', isCalendar: true },
+    {
+      prefix: rotationStorageKey,
+      class: 'ca-rotation',
+      isCalendar: true,
+      rotationPath: 'rotation',
+      findDueMs: (state, name) => (name === '' ? readRotationState(state).dueMs : undefined),
+    },
     { prefix: crlSigningStorageKey, class: 'ca-rotation', isCalendar: true },
     { prefix: 'acme/', class: 'exempt' },
   ],

@@ -25,7 +25,14 @@ import { federationKey, federationPrefix, issuersKey, roleKey, rolePrefix } from
 import { listedMax } from './limits.ts';
 import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
 import { readRole, roleFields, roleNameFields, writeRole } from './roles.ts';
-import { listIssuerDetails, readRotation, rotateIssuers, rotationGauge, taintIssuers } from './rotation.ts';
+import {
+  listIssuerDetails,
+  readRotation,
+  rotateIssuers,
+  rotationGauge,
+  taintIssuers,
+  rotationTimer,
+} from './rotation.ts';
 import {
   readOidcConfiguration,
   readOidcKeys,
@@ -93,7 +100,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
     return await (key === issuersKey ? withBundleEvent(rotateIssuers)(call, undefined) : refreshFederation(call, key));
   },
-  timers: [{ prefix: issuersKey, class: 'ca-rotation', isCalendar: true }],
+  timers: [rotationTimer],
   externalSystem: (job, state) => {
     if (job.kind !== 'due') return undefined;
     // A blocked rotation may be waiting for the parent's external key.

@@ -31,6 +31,7 @@ import {
   provenanceClaim,
 } from '@lockstep/contract/provenance';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { renderClaims } from './claims-template.ts';
 import { getIssuerUrl } from './config.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
@@ -118,6 +119,7 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
         : "the mount's max_lease_ttl";
   const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
   const expiresMs = roundDownToSecond(call.now) + 1000 * seconds;
+  requireExpiryOutsideStep(call, expiresMs);
   const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
   return { config, role, issuers, expiresMs, warnings, identity, links, logTimeMs: getLogTimeMs(call) };
 }

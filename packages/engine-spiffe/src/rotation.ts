@@ -3,12 +3,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { createRotationGauge, type EngineGauge } from '@lockstep/contract/engine-gauge';
+import { createRotationGauge, type EngineGauge, type RotationSummary } from '@lockstep/contract/engine-gauge';
 import { LockstepError } from '@lockstep/contract/errors';
 import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { getLastResetMs, toSequence } from '@lockstep/x509/ca-time';
 import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
+import type { ReadableState } from '@lockstep/contract/state';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import { type Config, type Issuer, issuerSetCodec, issuersCheckedCodec, type SpiffeFact } from './facts.generated.ts';
 import { listFailingFederations } from './federation-records.ts';
 import { generateIssuer, parseIssuerCertificate, roundDownToSecond } from './issuer.ts';
@@ -191,13 +193,15 @@ export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
 export const rotationGauge: EngineGauge = createRotationGauge(
   'lockstep_spiffe_rotations',
   ['active', 'prepared'],
-  (state) => {
-    if (state.get(issuersKey) === undefined) return { stage: 'unconfigured' };
-    const checked = state.get(issuersCheckedKey);
-    const { next, problem, dueMs } = { ...requireIssuers(state), ...(checked && issuersCheckedCodec.decode(checked)) };
-    return { stage: next === undefined ? 'active' : 'prepared', problem: problem || undefined, dueMs };
-  },
+  summarizeRotation,
 );
+
+function summarizeRotation(state: ReadableState): RotationSummary {
+  if (state.get(issuersKey) === undefined) return { stage: 'unconfigured' };
+  const checked = state.get(issuersCheckedKey);
+  const { next, problem, dueMs } = { ...requireIssuers(state), ...(checked && issuersCheckedCodec.decode(checked)) };
+  return { stage: next === undefined ? 'active' : 'prepared', problem: problem || undefined, dueMs };
+}
 
 export function listIssuerDetails(call: Call): Decision<SpiffeFact> {
   if (call.state.get(issuersKey) === undefined) throw new LockstepError('not-found', '');
@@ -217,3 +221,11 @@ export function listIssuerDetails(call: Call): Decision<SpiffeFact> {
 
 /** An issuer is named by the serial number of its certificate. */
 const getIssuerName = ({ certificate }: Issuer): string => formatSerial(parseIssuerCertificate(certificate).serial);
+
+export const rotationTimer: TimerRule = {
+  prefix: issuersKey,
+  class: 'ca-rotation',
+  isCalendar: true,
+  rotationPath: 'rotation',
+  findDueMs: (state, name) => (name === '' ? summarizeRotation(state).dueMs : undefined),
+};

@@ -7,6 +7,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { createClockStepError } from '@lockstep/contract/clock-step';
 import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
 import { otpStorageKey, rolePrefix } from './keys.ts';
@@ -70,6 +71,8 @@ export function verifyOtp(call: Call, request: { readonly otp: string }): Decisi
   const record = readOtpRecord(call.state, otpHash);
   if (record === undefined || wasWrittenBeforeRollback(call, otpStorageKey(otpHash)))
     throw new LockstepError('invalid-input', 'OTP not found');
+  // Only the password's lease has its expiry, so any step may have passed it.
+  if (call.clockStepMs > 0) throw createClockStepError(call);
   return {
     facts: [{ type: 'otpConsumed', hash: otpHash }],
     reply: { data: { ip: record.ip, role_name: record.role, username: record.username } },

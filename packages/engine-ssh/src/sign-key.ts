@@ -8,6 +8,7 @@ import { memoizeParser } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { type SshCertificateFields, signCertificate, type CaSigner } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { generateSshKeyPair, requireIssuer } from './issuers.ts';
@@ -113,6 +114,8 @@ function buildCertificateFields(
   if (!(type === 'user' ? role.allowsUserCertificates : role.allowsHostCertificates))
     throw new LockstepError('invalid-input', `cert_type '${type}' is not allowed by role`, { field: 'cert_type' });
   const now = Math.floor(call.now / 1_000);
+  const ttlSeconds = resolveTtl(call, role, request.ttl);
+  requireTtlOutsideStep(call, ttlSeconds);
   return {
     serial: call.random(8).readBigUInt64BE(),
     type,
@@ -121,7 +124,7 @@ function buildCertificateFields(
       resolvePrincipals(role, type, request.valid_principals),
     ),
     validAfter: Math.max(0, now - role.notBeforeSeconds),
-    validBefore: now + resolveTtl(call, role, request.ttl),
+    validBefore: now + ttlSeconds,
     criticalOptions: withFieldNameInErrors('critical_options', () =>
       resolveOptions(request.critical_options, role, 'critical'),
     ),

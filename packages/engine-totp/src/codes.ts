@@ -4,6 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { lockoutMsMax } from '@lockstep/otp/limits';
 import { computeTotpCode, findTimeStep, getValidFromMs } from '@lockstep/otp/totp';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { totpRecordStorageKey } from './keys.ts';
 import { failedAttemptsBeforeLockout, initialLockoutMs } from './limits.ts';
@@ -15,8 +16,14 @@ function requireKey(call: Call, name: string): TotpKey {
   return key;
 }
 
+/** The refusal counts as no attempt, so it must not depend on the code. */
+function requireSamePeriod(call: Call, periodSeconds: number): void {
+  requireSameAcrossStep(call, (nowMs) => Math.floor(nowMs / 1_000 / periodSeconds));
+}
+
 export function generateCurrentCode(call: Call, { name }: { readonly name: string }): Decision<TotpFact> {
   const key = requireKey(call, name);
+  requireSamePeriod(call, key.periodSeconds);
   const seconds = Math.floor(call.now / 1_000);
   const counter = Math.floor(seconds / key.periodSeconds);
   const data = {
@@ -44,6 +51,7 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
       'rate-limited',
       `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
     );
+  requireSamePeriod(call, key.periodSeconds);
   // Commit this attempt, even with a correct code, only if no other attempt has changed the failure count. Otherwise
   // concurrent guesses could bypass the lockout.
   const counter = findTimeStep(key, code, call.now);

@@ -1,4 +1,3 @@
-import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import {
@@ -9,7 +8,7 @@ import {
   type TransitFact,
 } from './facts.generated.ts';
 import { mountSettingsStorageKey, keySettingsStorageKey, keyVersionStorageKey, wrappingKeyStorageKey } from './keys.ts';
-import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
+import { getOldestVersion, readKeySettings, findNextRotationMs } from './records.ts';
 
 export function applyTransitFact(state: WritableState, fact: TransitFact): JsonObject | undefined {
   switch (fact.type) {
@@ -48,12 +47,7 @@ export function applyTransitFact(state: WritableState, fact: TransitFact): JsonO
 
 function configure(state: WritableState, name: string, settings: KeySettings): undefined {
   state.put(keySettingsStorageKey(name), keySettingsCodec.encode(settings));
-  const latest = settings.autoRotateSeconds === 0 ? undefined : readKeyVersion(state, name, settings.latestVersion);
-  const rewoundMs = state.rewoundMs(keyVersionStorageKey(name, settings.latestVersion));
-  state.wake(
-    keySettingsStorageKey(name),
-    latest === undefined ? undefined : shiftTimeBack(latest.createdMs + settings.autoRotateSeconds * 1_000, rewoundMs),
-  );
+  state.wake(keySettingsStorageKey(name), findNextRotationMs(state, name, settings));
 }
 
 /** Deletes the key's versions whose number is less than `below`. */

@@ -1,13 +1,14 @@
 // Handlers that configure, rotate, trim and delete transit keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { keySettingsStorageKey } from './keys.ts';
 import { keyVersionsMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
 import { readKeyVersions, formatKeyMetadata } from './read-key.ts';
-import { getOldestVersion, readKeySettings } from './records.ts';
+import { getOldestVersion, readKeySettings, findNextRotationMs } from './records.ts';
 import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 interface FoundKey {
@@ -159,8 +160,21 @@ export async function runScheduledKeyRotation(call: Call, key: string): Promise<
   const settings = readKeySettings(call.state, name);
   const mayRotate =
     settings !== undefined &&
-    !settings.isSoftDeleted &&
-    (!settings.isImported || settings.mayRotateImported) &&
+    allowsRotation(settings) &&
     settings.latestVersion + 1 - getOldestVersion(settings) < keyVersionsMax;
   return mayRotate ? await rotateKey(call, { name }) : { reply: {} };
+}
+
+/** A key that has reached `keyVersionsMax` stays due, so that `doctor` reports it. */
+export const keyRotationTimer: TimerRule = {
+  prefix: keySettingsStorageKey(''),
+  rotationPath: 'keys/',
+  findDueMs: (state, name) => {
+    const settings = readKeySettings(state, name);
+    return settings !== undefined && allowsRotation(settings) ? findNextRotationMs(state, name, settings) : undefined;
+  },
+};
+
+function allowsRotation({ isSoftDeleted, isImported, mayRotateImported }: KeySettings): boolean {
+  return !isSoftDeleted && (!isImported || mayRotateImported);
 }

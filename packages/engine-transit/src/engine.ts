@@ -22,6 +22,7 @@ import {
   rotateKey,
   softDeleteKey,
   trimKey,
+  keyRotationTimer,
 } from './configure-key.ts';
 import { createKey } from './create-key.ts';
 import { decrypt, decryptFields, rewrap, rewrapFields } from './decrypt.ts';
@@ -336,5 +337,6 @@ export const transit: Engine = defineEngine<TransitFact>({
     ...cacheConfigRoutes,
   ],
   apply: applyTransitFact,
+  timers: [keyRotationTimer],
   due: (call, key): Promise<Decision<TransitFact>> => runScheduledKeyRotation(call, key),
 });

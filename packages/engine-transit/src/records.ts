@@ -1,4 +1,5 @@
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import {
   type KeySettings,
   keySettingsCodec,
@@ -39,4 +40,15 @@ export function readMountSettings(state: PointState): MountSettings {
 /** Returns the wrapping key in PKCS #8, or undefined if it has not been generated yet. */
 export function readWrappingKey(state: PointState): Uint8Array | undefined {
   return state.get(wrappingKeyStorageKey);
+}
+
+/** Returns the time of a key's next automatic rotation, or undefined if it has no period. */
+export function findNextRotationMs(
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  name: string,
+  settings: KeySettings,
+): number | undefined {
+  const latest = settings.autoRotateSeconds === 0 ? undefined : readKeyVersion(state, name, settings.latestVersion);
+  const rewoundMs = state.rewoundMs(keyVersionStorageKey(name, settings.latestVersion));
+  return latest && shiftTimeBack(latest.createdMs + settings.autoRotateSeconds * 1_000, rewoundMs);
 }

@@ -15,7 +15,7 @@ export const jobRunTimeStoragePrefix = 'woken/';
 const timeDigits = 15;
 
 /** Returns the storage key that holds a job's scheduled run time. */
-function dueTimeKey({ mount, key }: ScheduledJobId): string {
+export function jobRunTimeStorageKey({ mount, key }: ScheduledJobId): string {
   return `${jobRunTimeStoragePrefix}${mount}/${key}`;
 }
 
@@ -37,7 +37,7 @@ export function getJobRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJo
 }
 
 function readStoredRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJobId): number | undefined {
-  const stored = host.get(dueTimeKey(job));
+  const stored = host.get(jobRunTimeStorageKey(job));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
 
@@ -50,9 +50,9 @@ export function setJobRunTime(host: WritableState, job: ScheduledJobId, atMs: nu
   if (before !== undefined) host.delete(scheduleKey(before, job));
   if (atMs !== undefined) {
     const storedMs = atMs + readTotalRewoundMs(host);
-    host.put(dueTimeKey(job), Buffer.from(String(storedMs)));
+    host.put(jobRunTimeStorageKey(job), Buffer.from(String(storedMs)));
     host.put(scheduleKey(storedMs, job), emptyValue);
-  } else if (before !== undefined) host.delete(dueTimeKey(job));
+  } else if (before !== undefined) host.delete(jobRunTimeStorageKey(job));
 }
 
 export interface DueJob extends ScheduledJobId {

@@ -84,7 +84,7 @@ describe('routes that return a credential', () => {
     ssh: '(config|import)/* issuers/import (roles|issuer)/: .*public_key verify lookup',
     transit:
       '(keys|import|config)/* (derive-key|encrypt|rewrap|verify)/: wrapping_key restore hash random cache-config',
-    sys: 'health hosts leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down time/rewind (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|external-keys|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
+    sys: 'health hosts leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down overdue-rotations time/(accept|rewind) (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|external-keys|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
     'sys/service-owners': ':',
     'sys/hosts': 'self groups/:/remove',
     'sys/services': ': :/(check|status|confirm)',

@@ -1,4 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import type { AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { rolePurgeTimerPrefix, secretIdPrefix } from './keys.ts';
@@ -23,3 +24,8 @@ export async function purgeSecretIds(call: Call, dueKey: string): Promise<Decisi
   const hasMore = keys.length === secretIdPurgeBatchSizeMax;
   return { facts: [{ type: 'secretIdsDeleted', uid, hashes, hasMore }], reply: {} };
 }
+
+export const purgeTimers: readonly TimerRule[] = [
+  { prefix: rolePurgeTimerPrefix, class: 'exempt' },
+  { prefix: '', class: 'exempt', findDueMs: (state, key) => readSecretId(state, key)?.expiresMs || undefined },
+];

@@ -16,7 +16,7 @@ import type { IssuedSecretId } from './facts.generated.ts';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyAppRoleFact } from './apply.ts';
-import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
+import { destroySecretId, purgeSecretIds, purgeTimers } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { secretIdStorageKey } from './keys.ts';
 import { appRoles, findRoleByRoleId, readSalt, requireRole } from './find-role.ts';
@@ -153,5 +153,5 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   renew: renewLogin,
   workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,
-  timers: [{ prefix: '', class: 'exempt' }],
+  timers: purgeTimers,
 });

@@ -3,6 +3,7 @@ import { isSubnet } from '@lockstep/net/cidr';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { handOverLinks } from '@lockstep/contract/provenance';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { describeAliasRule, findAliasName } from './alias-name.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
@@ -33,6 +34,7 @@ export function issueSecretId(
     max: role.secretIdTtlSeconds,
     roleField: 'secret_id_ttl',
   });
+  requireTtlOutsideStep(call, ttlSeconds);
   const issued: IssuedSecretId = {
     uid: role.uid,
     hash: hashAppRoleCredential(salt, { scope: role.uid, id: secretId }),

@@ -13,6 +13,7 @@ import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { findAliasName, requireOwnAlias } from './alias-name.ts';
 import { getSecretIdLinks } from './credential-store.ts';
 
@@ -51,6 +52,7 @@ export function logIn(
   if (isOutside(issued?.boundCidrs ?? [])) throw refuse("the client address is outside the secret ID's cidr_list");
   if (issued !== undefined && mayHaveLostUses(call, issued))
     throw refuse('the secret ID has a use limit and predates a restore or recovery');
+  requireExpiryOutsideStep(call, issued?.expiresMs ?? 0);
   requireOwnAlias(call.state, { role, salt }, issued?.metadata ?? []);
   const grant = buildGrant(role, {
     roleName: role.name,

@@ -6,6 +6,7 @@ import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/ma
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import type { Chain } from '@lockstep/x509/path/chain-builder';
+import { isClockStepError, requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import { roleStorageKey } from '../roles/role-name.ts';
 import { parseSupportedCertificates } from './anchors.ts';
 import type { TrustedCertificate } from './facts.generated.ts';
@@ -54,7 +55,7 @@ export const checkOcspStatus: MainThreadTask<OcspCheck, boolean> = defineMainThr
 
 async function checkStatus(call: Call, { key, role, servers, issuer, serial }: OcspCheck): Promise<boolean> {
   const cache = call.keep('ocsp', () => new OcspCache());
-  const cached = cache.find(key, call.now);
+  const cached = cache.find(key, call.now + call.clockStepMs);
   if (cached !== undefined) return cached;
   const request = { issuer: parseCertificate(issuer, 'issuer certificate'), serial };
   const answers = await queryResponders(call, role, { request, servers });
@@ -96,11 +97,15 @@ async function queryResponder(
     const alsoTrusted = parseSupportedCertificates(tryParseCertificates(role.ocspCaCertificates).map(({ raw }) => raw));
     const ocspStatus = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
     const expiresMs = ocspStatus.nextUpdateMs ?? ocspStatus.thisUpdateMs + ocspResponseAgeMsMax;
-    const isCurrent = ocspStatus.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
-    const isRecent = call.now <= getAgeLimitMs(role, ocspStatus);
-    return ocspStatus.status === 'revoked' || (response.ok && isCurrent && isRecent) ? ocspStatus : undefined;
+    const isCurrent = (nowMs: number): boolean =>
+      ocspStatus.thisUpdateMs <= nowMs + clockSkewMs &&
+      expiresMs + clockSkewMs > nowMs &&
+      nowMs <= getAgeLimitMs(role, ocspStatus);
+    if (ocspStatus.status === 'revoked') return ocspStatus;
+    requireSameAcrossStep(call, isCurrent);
+    return response.ok && isCurrent(call.now) ? ocspStatus : undefined;
   } catch (error) {
-    if (error instanceof LockstepError) return undefined;
+    if (error instanceof LockstepError && !isClockStepError(error)) return undefined;
     throw error;
   }
 }

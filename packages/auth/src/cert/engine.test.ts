@@ -394,3 +394,12 @@ describe('a renewal', () => {
     expect(await renew()).toBe('failed-precondition');
   });
 });
+
+it('refuses a certificate only if it expires within a delayed clock step', async () => {
+  const { harness, logInAs } = await createMount();
+  harness.setClockStep(60_000);
+  await logInAs(web);
+  harness.setClockStep(100 * 365 * 86_400_000);
+  await expect(logInAs(web)).rejects.toMatchObject({ subcode: 'clock-step' });
+  await expect(logInAs(await TestCertificate.root('other', nowMs))).rejects.toMatchObject(invalidCertificate);
+});

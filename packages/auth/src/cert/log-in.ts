@@ -23,6 +23,7 @@ import { type CertificateNames, readCertificateNames } from './certificate-names
 import { readConfig } from './settings.ts';
 import { certRoles } from './roles.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { createClockStepError, type RequestTime } from '@lockstep/contract/clock-step';
 
 /** The certificates that a client presented in its handshake. */
 interface PresentedChain {
@@ -36,6 +37,8 @@ interface PresentedChain {
    * request.
    */
   readonly chains: ChainBuilder;
+  /** The builder for the time after a clock step that the cluster delays. */
+  readonly laterChains: ChainBuilder | undefined;
 }
 
 /** Authenticates the client certificate against the named role, or against the first role that matches. */
@@ -70,17 +73,21 @@ function findValidityProblem({ validFromDate, validToDate }: X509Certificate, no
   return nowMs < validFromDate.getTime() ? 'the certificate is not valid yet' : undefined;
 }
 
-function requirePresentedChain({ from, now }: Pick<Call, 'from' | 'now'>): PresentedChain {
+function requirePresentedChain(call: Call): PresentedChain {
+  const { from } = call;
   if (from?.certificate === undefined) throw new LockstepError('invalid-input', 'client certificate must be supplied');
-  return parsePresented(from.certificate, from.authorities ?? [], now);
+  return parsePresented(from.certificate, from.authorities ?? [], call);
 }
 
-function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: number): PresentedChain {
+function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], time: RequestTime): PresentedChain {
   const leaf = parseCertificateForPathValidation(der, 'client certificate');
   const intermediates = parseSupportedCertificates(issuers);
-  const chains = new ChainBuilder({ leaf, intermediates, purpose: oids.clientAuth, nowMs });
+  const createBuilder = (nowMs: number) => new ChainBuilder({ leaf, intermediates, purpose: oids.clientAuth, nowMs });
+  const chains = createBuilder(time.now);
+  const laterChains = time.clockStepMs === 0 ? undefined : createBuilder(time.now + time.clockStepMs);
   const certificate = parseUntrustedCertificate(der, 'client certificate');
-  return { leaf, certificate, names: readCertificateNames(certificate, leaf.subject), intermediates, chains };
+  const names = readCertificateNames(certificate, leaf.subject);
+  return { leaf, certificate, names, intermediates, chains, laterChains };
 }
 
 /** The result of checking a certificate chain against a role. */
@@ -89,11 +96,12 @@ type Verdict = { readonly kind: 'accepted' } | { readonly kind: 'untrusted' | 'r
 async function verifyAgainstRole(
   call: Call,
   role: TrustedCertificate,
-  { leaf, certificate, names, chains }: PresentedChain,
+  { leaf, certificate, names, chains, laterChains }: PresentedChain,
 ): Promise<Verdict> {
-  const paths = (await loadTrustAnchors(call.state, roleStorageKey(role.name))).flatMap((anchor) =>
-    chains.build(anchor),
-  );
+  const anchors = await loadTrustAnchors(call.state, roleStorageKey(role.name));
+  const paths = anchors.flatMap((anchor) => chains.build(anchor));
+  if (laterChains !== undefined && anchors.flatMap((anchor) => laterChains.build(anchor)).length !== paths.length)
+    throw createClockStepError(call);
   // Check the chain first, so that an untrusted certificate cannot trigger costly wildcard matching.
   if (paths.length === 0) return { kind: 'untrusted', reason: "no valid chain leads to the role's certificate" };
   const reject = (reason: string): Verdict => ({ kind: 'rejected', reason });
@@ -134,7 +142,7 @@ function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boo
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<CertFact>> {
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');
   const decode = (text: string): Buffer => Buffer.from(text, 'base64');
-  const original = parsePresented(decode(der), authorities.map(decode), call.now);
+  const original = parsePresented(decode(der), authorities.map(decode), call);
   const presented = readConfig(call).renewsWithoutCertificate ? original : requirePresentedChain(call);
   if (Buffer.compare(presented.leaf.publicKey.spki, original.leaf.publicKey.spki) !== 0)
     throw new LockstepError('denied', 'client identity during renewal not matching client identity used during login');

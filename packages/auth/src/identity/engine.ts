@@ -12,9 +12,9 @@ import { pendingLoginPrefix } from './mfa/keys.ts';
 import { expirePendingLogin } from './mfa/pending-login.ts';
 import { signingKeyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';
-import { hasNewKeyVersion, rotateKeyIfDue } from './oidc/signing-keys.ts';
+import { hasNewKeyVersion, rotateKeyIfDue, keyRotationTimer } from './oidc/signing-keys.ts';
 import { tokenRoutes } from './oidc/token-routes.ts';
-import { deleteExpiredRecord, grantStore, providerTimerPrefixes } from './provider/grants.ts';
+import { deleteExpiredRecord, grantStore, providerTimers } from './provider/grants.ts';
 import { plainOAuthFields } from './provider/oauth-reply.ts';
 import { oidcProviderRoutes } from './provider/routes.ts';
 import {
@@ -66,7 +66,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
   },
   credentials: grantStore,
   plainAuditFields: plainOAuthFields,
-  timers: providerTimerPrefixes.map((prefix) => ({ prefix, class: 'exempt' })),
+  timers: [...providerTimers, keyRotationTimer],
   vaultFields: [
     // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
     // path may select the record, because policies check only the path.
@@ -111,7 +111,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
   ],
   apply: applyIdentityFact,
   due: async (call, key) => {
-    if (providerTimerPrefixes.some((prefix) => key.startsWith(prefix))) return deleteExpiredRecord(call, key);
+    if (providerTimers.some(({ prefix }) => key.startsWith(prefix))) return deleteExpiredRecord(call, key);
     return key.startsWith(pendingLoginPrefix) ? expirePendingLogin(key) : await rotateKeyIfDue(call, key);
   },
 });

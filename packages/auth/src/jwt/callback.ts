@@ -2,6 +2,7 @@ import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import {
   renderConfirmationPage,
   renderRedirectPage,
@@ -76,6 +77,8 @@ export function requireOidcFlow(call: Call, state: string): { readonly config: J
   const config = requireOidcConfig(call);
   const flow = decodeOidcFlow(config.flowKey, state, getLogTimeMs(call));
   if (flow === undefined) throw createInvalidOAuthStateError();
+  const { offsetMs } = call.cluster.time();
+  requireSameAcrossStep(call, (nowMs) => decodeOidcFlow(config.flowKey, state, nowMs + offsetMs) !== undefined);
   call.noteLogin({ role: flow.roleName });
   return { config, flow };
 }
@@ -105,6 +108,9 @@ export async function fetchVerifiedClaims(
   const role = jwtRoles.find(call.state, authorization.flow.roleName);
   if (role?.kind !== 'oidc') throw loginFailedError('role could not be found');
   const claims = await exchangeAuthorizationCode(call, config, authorization);
+  requireSameAcrossStep(call, (nowMs) =>
+    validateIdTokenClaims(claims, { config, flow: authorization.flow, role, nowMs }),
+  );
   validateIdTokenClaims(claims, { config, flow: authorization.flow, role, nowMs: call.now });
   return { role, claims, facts: [spent] };
 }

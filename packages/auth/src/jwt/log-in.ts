@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import { findConfig } from './config.ts';
 import type { JwtFact } from './facts.generated.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
@@ -24,6 +25,7 @@ export async function logIn(
   call.noteLogin({ role: role?.name });
   const { claims } = await verifyToken(call, config, fields.jwt);
   call.noteLogin({ user: typeof claims['sub'] === 'string' ? claims['sub'] : undefined });
+  requireSameAcrossStep(call, (nowMs) => validateTimeClaims(claims, role ?? defaultLeeways, nowMs));
   validateTimeClaims(claims, role ?? defaultLeeways, call.now);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
   if (role.kind !== 'jwt') throw new LockstepError('invalid-input', 'role with oidc role_type is not allowed');

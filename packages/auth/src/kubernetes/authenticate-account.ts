@@ -11,6 +11,7 @@ import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
 import { apiServerResponseBytesMax, clockSkewMsMax, tokenReviewLimits } from './limits.ts';
 import { redact } from '@lockstep/contract/redact';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 
 /** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
@@ -53,6 +54,7 @@ export async function authenticateServiceAccount(
     )
       return { reason: "no key of the API server verifies the token's signature" };
   }
+  requireSameAcrossStep(call, (nowMs) => 'reason' in readAccountFromClaims(token, nowMs));
   return readAccountFromClaims(token, call.now);
 }
 

@@ -316,6 +316,14 @@ describe('renewal', () => {
     },
   );
 
+  it('is refused only if the JWT expires within a delayed clock step', async () => {
+    await configure({ verify_locally: true });
+    mount.setClockStep(60_000);
+    const grant = await logIn(await api.accounts.token('shop/web'));
+    mount.setClockStep(86_400_000);
+    await expect(renew(grant)).rejects.toMatchObject({ subcode: 'clock-step' });
+  });
+
   it.each([false, true])('fails after the JWT expires (verify_locally: %s)', async (verify_locally) => {
     await configure({ verify_locally });
     const grant = await logIn(await api.accounts.token('shop/web', { issuedMs: mount.nowMs() - 3_590_000 }));

@@ -163,3 +163,11 @@ test('follows the bundle of an endpoint', async () => {
   await mount.runDue();
   await expectRefusal(mount.logIn('login', { jwt }), 'not signed');
 });
+
+test.each(['jwt', 'cert'])('refuses a %s login only if the SVID expires within a delayed clock step', async (type) => {
+  const [mount, jwt] = [await openMount(signTestSvid(`URI:${id}`, domain.root)), await signJwt()];
+  mount.setClockStep(60_000);
+  await mount.logIn('login', { type, jwt });
+  mount.setClockStep(86_400_000);
+  await expect(mount.logIn('login', { type, jwt })).rejects.toMatchObject({ subcode: 'clock-step' });
+});

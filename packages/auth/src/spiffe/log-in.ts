@@ -9,6 +9,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { parseSpiffeId, type SpiffeId } from '@lockstep/spiffe/spiffe-id';
 import { type VerifiedSvid, verifyX509Svid } from '@lockstep/spiffe/x509-svid';
 import * as oids from '@lockstep/x509/oids';
+import { createClockStepError } from '@lockstep/contract/clock-step';
 import { nameLengthMax } from '../identity/limits.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { findBundle, findConfig } from './config.ts';
@@ -65,14 +66,20 @@ async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof l
   const bundle = config === undefined ? undefined : await findBundle(call, config);
   if (config === undefined || bundle === undefined)
     throw createLoginError('the mount has no trust bundle; read its config');
-  const required = { trustDomain: config.trustDomain, bundle, nowMs: call.now };
-  try {
+  const verify = async (nowMs: number): Promise<VerifiedSvid> => {
+    const required = { trustDomain: config.trustDomain, bundle, nowMs };
     return certificate === undefined
       ? await verifyJwtSvid(jwt, { ...required, audiences: config.audiences })
       : verifyX509Svid([certificate, ...(call.from?.authorities ?? [])], { ...required, purpose: oids.clientAuth });
-  } catch (error) {
-    throw error instanceof LockstepError ? createLoginError(error.message) : error;
+  };
+  const verified = verify(call.now);
+  if (call.clockStepMs > 0) {
+    const [before, after] = await Promise.allSettled([verified, verify(call.now + call.clockStepMs)]);
+    if (before.status !== after.status) throw createClockStepError(call);
   }
+  return await verified.catch((error: unknown) => {
+    throw error instanceof LockstepError ? createLoginError(error.message) : error;
+  });
 }
 
 const createLoginError = (reason: string): LockstepError =>

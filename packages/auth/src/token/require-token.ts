@@ -2,6 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { isBatchToken, openBatchToken } from './batch-token.ts';
 import {
   lookupToken,
@@ -10,6 +11,7 @@ import {
   getTokenNamespace,
   readTokenRecordByAccessor,
   readTokenRecordByValue,
+  getTokenLineage,
 } from './lookup.ts';
 import { isSessionCredential } from './session-credential.ts';
 import type { TokenEngineHost } from './token-host.ts';
@@ -31,7 +33,16 @@ export function findTokenByValue(
   host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
 ): Token | undefined {
   const token = findAnyTokenByValue(call, value, host);
-  return token !== undefined && isBatchToken(token) ? token : keepIfAlive(call.state, token, call.now);
+  return requireLineageOutsideStep(
+    call,
+    token !== undefined && isBatchToken(token) ? token : keepIfAlive(call.state, token, call.now),
+  );
+}
+
+function requireLineageOutsideStep(call: Call, token: Token | undefined): Token | undefined {
+  if (token !== undefined && call.clockStepMs > 0)
+    for (const { expiresMs } of getTokenLineage(call.state, token)) requireExpiryOutsideStep(call, expiresMs);
+  return token;
 }
 
 /** Like {@link findTokenByValue}, but also returns a service token that is invalid and not yet deleted. */
@@ -49,7 +60,10 @@ export function findAnyTokenByValue(
 
 /** Looks up a valid token by accessor. Throws Vault's `invalid accessor` error if there is none. */
 export function requireTokenByAccessor(call: Call, accessor: string): Token {
-  const found = keepIfAlive(call.state, findAnyTokenByAccessor(call, accessor), call.now);
+  const found = requireLineageOutsideStep(
+    call,
+    keepIfAlive(call.state, findAnyTokenByAccessor(call, accessor), call.now),
+  );
   if (found === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
   return found;
 }

@@ -5,7 +5,7 @@ import { checkCluster } from '../doctor/check-cluster.ts';
 import type { DoctorFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { formatJson } from '../output.ts';
-import { requestRewind } from './time.ts';
+import { requestCorrection } from './time.ts';
 
 const exitProblem = 2;
 
@@ -37,7 +37,9 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
       const localFindings = node === undefined ? [] : diagnoseLocalFiles(node.file, node.config);
       // Only the local options apply, because `--address` may name another node or a load balancer.
       const readLocalTime =
-        node === undefined ? undefined : () => requestRewind({ ...self.opts<DoctorOptions>(), dryRun: true }, terminal);
+        node === undefined
+          ? undefined
+          : () => requestCorrection('rewind', { ...self.opts<DoctorOptions>(), dryRun: true }, terminal);
       const findings = [...(await checkCluster(api, addresses, readLocalTime)), ...localFindings];
       terminal.print(
         format === 'json' ? formatJson(findings.map((item) => ({ ...item }))) : findings.map(formatFinding).join(''),

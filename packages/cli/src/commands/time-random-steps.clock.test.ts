@@ -1,11 +1,10 @@
-// Three real nodes under random clock steps, restarts, changes of leader, rewinds and restores. The seed chooses the
-// steps; their timing is real. No CA reaches its true expiry during a run.
+// Three real nodes under random clock steps, restarts, changes of leader, accepted steps, rewinds and restores. The seed
+// chooses the steps; their timing is real. No CA reaches its true expiry during a run.
 import { expect, test } from 'vitest';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import {
   accepts,
   hourMs,
-  issue,
   listKeys,
   restart,
   rewind,
@@ -71,7 +70,7 @@ async function takeRandomSteps(cluster: TestCluster, random: () => number): Prom
   for (let count = 0; count < stepsPerRun; count++) {
     await pick(steps)();
     for (const node of cluster.nodes) await node.waitUntilServing();
-    await waitUntil(async () => (await issue(cluster)).length > 0);
+    await waitUntil(() => issueOrAcceptStep(cluster));
     tokens.push(
       await run(cluster, `token create -field=token -policy=default -ttl=10m -type=${pick(['batch', 'service'])}`),
     );
@@ -80,4 +79,11 @@ async function takeRandomSteps(cluster: TestCluster, random: () => number): Prom
     keys = found;
   }
   return tokens;
+}
+
+/** Returns true if the cluster issues a certificate. If a delayed step prevents that, accepts the step, even a wrong one. */
+async function issueOrAcceptStep(cluster: TestCluster): Promise<boolean> {
+  const { code, err } = await tryRun(cluster, 'write pki/issue/web common_name=web');
+  if (err.includes('lockstep time accept')) await tryRun(cluster, `time accept -config=${cluster.first.configFile}`);
+  return code === 0;
 }

@@ -29,17 +29,20 @@ async function restartWithError(cluster: TestCluster, errorMs: number): Promise<
 describe('a wrong clock', () => {
   test('does not move the time of a running node', async () => {
     await using cluster = await startPkiCluster(1);
-    const token = await createToken(cluster, '-ttl=1h');
+    const [short, token] = [await createToken(cluster, '-ttl=1h'), await createToken(cluster, '-ttl=10h')];
     setClocks(cluster, 9 * hourMs);
     expect(await accepts(cluster, token)).toBe(true);
     // The listener reads a large body only if the token is valid.
     const body = { value: 'x'.repeat(100_000) };
     expect((await cluster.first.call('PUT', 'cubbyhole/large', { token, body })).status).toBe(204);
-    await waitForValidCertificate(cluster, await readRoot(cluster));
+    expect((await cluster.first.call('PUT', 'cubbyhole/large', { token: short, body })).status).toBe(503);
+    expect(await issue(cluster)).toEqual([]);
     expect((await tryRun(cluster, 'doctor')).out).toMatch(/the cluster time .* behind the voters' clocks/);
     expect(cluster.first.logged).toContain('clock-stepped');
     setClocks(cluster, 0);
     expect(await rewind(cluster)).toContain('Nothing was changed');
+    expect(await accepts(cluster, short)).toBe(true);
+    await waitForValidCertificate(cluster, await readRoot(cluster));
   });
 
   test('is corrected by one command, after which credentials keep their remaining lifetimes', async () => {

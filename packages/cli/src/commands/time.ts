@@ -11,53 +11,74 @@ import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
 
-interface RewindOptions extends LocalNodeOptions {
+interface CorrectionOptions extends LocalNodeOptions {
   readonly dryRun?: boolean;
 }
 
-const nextSteps = `Tokens and leases keep their remaining lifetimes. Certificates that were issued under the wrong time keep their dates.
+const corrections = {
+  accept: {
+    direction: 'forward',
+    relation: 'behind',
+    field: 'step_seconds',
+    nextSteps: 'Tokens and leases that ended within the step have expired.\n',
+  },
+  rewind: {
+    direction: 'back',
+    relation: 'ahead of',
+    field: 'rewind_seconds',
+    nextSteps: `Tokens and leases keep their remaining lifetimes. Certificates that were issued under the wrong time keep their dates.
 List them with: lockstep pki misdated   (docs/operations/clock.md)
-`;
+`,
+  },
+} as const;
 
-/** Builds `lockstep time`. Its command needs no token, because a wrong time may have expired all of them. */
+type Correction = 'accept' | 'rewind';
+
+/** Builds `lockstep time`. Its commands need no token, because a wrong time may have expired all of them. */
 export function buildTimeCommand(terminal: Terminal): Command {
-  const examples = [
-    'lockstep time rewind -f /etc/lockstep/cluster.yaml -dry-run',
-    'lockstep time rewind -f /etc/lockstep/cluster.yaml',
-  ];
-  const rewindCommand = localNodeCommand(
-    'rewind',
-    "set the cluster time back to the voters' clocks, on a node's machine",
-    examples,
-  )
+  const examples = [...listExamples('accept'), ...listExamples('rewind')];
+  return command('time', 'correct the cluster time after a pause or a wrong clock', examples)
+    .addCommand(buildCorrectionCommand('accept', terminal))
+    .addCommand(buildCorrectionCommand('rewind', terminal));
+}
+
+function listExamples(name: Correction): readonly string[] {
+  const line = `lockstep time ${name} -f /etc/lockstep/cluster.yaml`;
+  return [`${line} -dry-run`, line];
+}
+
+function buildCorrectionCommand(name: Correction, terminal: Terminal): Command {
+  const summary = `set the cluster time ${corrections[name].direction} to the voters' clocks, on a node's machine`;
+  return localNodeCommand(name, summary, listExamples(name))
     .option('--dry-run', 'only compare the cluster time with the clocks')
     .action(async (_options: object, self: Command) => {
-      await rewind(self.optsWithGlobals(), terminal).catch((error: unknown) => {
+      await correct(name, self.optsWithGlobals(), terminal).catch((error: unknown) => {
         throw error instanceof LockstepError ? createLocalError(error.message) : error;
       });
     });
-  return command('time', 'correct the cluster time after a wrong clock', examples).addCommand(rewindCommand);
 }
 
-async function rewind(options: RewindOptions, terminal: Terminal): Promise<void> {
+async function correct(name: Correction, options: CorrectionOptions, terminal: Terminal): Promise<void> {
   const isJson = resolveOutputFormat(options, terminal) === 'json';
   const { dryRun: isDryRun = false } = options;
-  const data = await requestRewind(options, terminal);
-  terminal.print(
-    isJson ? formatJson(data) : `${formatClocks(data)}\n${formatOutcome(Number(data['rewind_seconds']), isDryRun)}`,
-  );
+  const data = await requestCorrection(name, options, terminal);
+  terminal.print(isJson ? formatJson(data) : `${formatClocks(data)}\n${formatOutcome(name, data, isDryRun)}`);
 }
 
 /**
- * Calls `sys/time/rewind` on this machine's node, without a token, and returns the response's data.
+ * Calls `sys/time/NAME` on this machine's node, without a token, and returns the response's data.
  *
  * @throws {LockstepError} if the node's configuration is unreadable, or its data directory is not writable.
  */
-export async function requestRewind(options: RewindOptions, terminal: Terminal): Promise<JsonObject> {
+export async function requestCorrection(
+  name: Correction,
+  options: CorrectionOptions,
+  terminal: Terminal,
+): Promise<JsonObject> {
   const { api, config } = await connectToLocalNode(options, terminal);
   const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
   const { data = {} } = await withProofFile(config.dataDirectory, (key) =>
-    api.call('write', 'sys/time/rewind', { key, dry_run: options.dryRun ?? false }),
+    api.call('write', `sys/time/${name}`, { key, dry_run: options.dryRun ?? false }),
   );
   return data;
 }
@@ -70,10 +91,12 @@ function formatClocks(data: JsonObject): string {
   return formatMultiColumnTable(['Clock', 'Time'], [['cluster time', formatValue(data['cluster_time'])], ...rows]);
 }
 
-function formatOutcome(seconds: number, isDryRun: boolean): string {
+function formatOutcome(name: Correction, data: JsonObject, isDryRun: boolean): string {
+  const { direction, relation, field, nextSteps } = corrections[name];
+  const seconds = Number(data[field]);
   if (seconds === 0)
-    return "The cluster time is not ahead of most voters' clocks. Nothing was changed. If these clocks are wrong, correct them first.\n";
+    return `The cluster time is not ${relation} most voters' clocks. Nothing was changed. If these clocks are wrong, correct them first.\n`;
   return isDryRun
-    ? `The cluster time would be set back by ${formatGoDuration(seconds)}. Check that the voters' clocks are right, then omit -dry-run.\n`
-    : `The cluster time was set back by ${formatGoDuration(seconds)}.\n${nextSteps}`;
+    ? `The cluster time would be set ${direction} by ${formatGoDuration(seconds)}. Check that the voters' clocks are right, then omit -dry-run.\n`
+    : `The cluster time was set ${direction} by ${formatGoDuration(seconds)}.\n${nextSteps}`;
 }

@@ -9,6 +9,7 @@ import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { checkExternalKeys } from './external-keys.ts';
 import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
+import { checkOverdueRotations } from './overdue-rotations.ts';
 import { checkPlugins } from './plugins.ts';
 import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
@@ -52,6 +53,7 @@ export async function checkCluster(
       }),
       ...(await checkRegions(api, members)),
       ...(await checkAuthorities(api, new Date())),
+      ...(await checkOverdueRotations(api)),
       ...(await checkExternalKeys(api)),
       ...(await checkContainments(api)),
       ...(await checkSecretRotations(api)),

@@ -89,3 +89,21 @@ test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetche
   });
   expect(await scrape()).toEqual([active]);
 });
+
+test('reports an overdue rotation in a namespace', async () => {
+  await write('sys/namespaces/billing');
+  await write('billing/sys/mounts/database', { type: 'database' });
+  await write('billing/database/config/down', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/app',
+    username: 'admin',
+    password: 'made-up-password',
+    verify_connection: false,
+    rotation_period: '1h',
+  });
+  expect(await lockstep('doctor')).not.toContain('billing/database');
+  node.advance(2 * 3_600_000);
+  expect(await lockstep('doctor')).toMatch(
+    /^problem +the rotation of billing\/database\/config\/down has been due since/m,
+  );
+});

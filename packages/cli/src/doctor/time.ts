@@ -23,8 +23,8 @@ export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFindi
   if (leadSeconds < -leadSecondsMin)
     return [
       createProblemFinding(
-        `${subject} behind the voters' clocks, which have stepped forward; the cluster follows them if the step lasts`,
-        'correct the clocks before any node restarts; if they are right, restart the nodes one by one   (docs/operations/clock.md)',
+        `${subject} behind the voters' clocks, which have stepped forward; credentials that expire within the step are refused until the cluster follows them`,
+        "if the clocks are right, run lockstep time accept on a node's machine; otherwise correct them before any node restarts   (docs/operations/clock.md)",
       ),
     ];
   const gap =

@@ -1,9 +1,15 @@
 import { TimeMs } from '@lockstep/contract/ids';
-import { logTimePauseMsMax, logTimeSlewRate } from '../limits.ts';
+import { logTimePauseMsMax, logTimeSlewRate, clockStepFactVersion, clockStepMsMin } from '../limits.ts';
 import type { StateMachine } from '../port.ts';
 import type { Clock } from './timings.ts';
 
-type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs'>;
+type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs' | 'neededVersion'>;
+
+/** See `MemberClockTracker`. */
+interface VoterClocks {
+  readonly nowMs: () => number;
+  readonly steppedNowMs: () => number;
+}
 
 /**
  * Generates timestamps for new log entries on the leader: the median of the voters' clocks (`MemberClockTracker`), plus the
@@ -11,23 +17,42 @@ type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs'>;
  * clocks are behind that time, it runs slowly instead of stopping, so that credentials still expire.
  */
 export class RaftLogTimestampSource {
-  readonly #medianMs: () => number;
+  readonly #findClocks: () => VoterClocks | undefined;
   readonly #machine: AppliedTime;
   readonly #clock: Pick<Clock, 'nowMs'>;
   #lastMs = 0;
   #lastReadMs = 0;
+  #stepMs = 0;
 
-  constructor(medianMs: () => number, machine: AppliedTime, clock: Pick<Clock, 'nowMs'>) {
-    this.#medianMs = medianMs;
+  /** @param findClocks - Returns undefined while the leader waits for new readings. */
+  constructor(findClocks: () => VoterClocks | undefined, machine: AppliedTime, clock: Pick<Clock, 'nowMs'>) {
+    this.#findClocks = findClocks;
     this.#machine = machine;
     this.#clock = clock;
   }
 
   now(): TimeMs {
-    const [nowMs, targetMs] = [this.#clock.nowMs(), this.#medianMs() + (this.#machine.timeOffsetMs?.() ?? 0)];
+    const medianMs = this.#findClocks()?.nowMs() ?? 0;
+    const [nowMs, targetMs] = [this.#clock.nowMs(), medianMs + (this.#machine.timeOffsetMs?.() ?? 0)];
     if (this.#lastMs - targetMs > logTimePauseMsMax) this.#lastMs += (nowMs - this.#lastReadMs) * logTimeSlewRate;
     this.#lastReadMs = nowMs;
     this.#lastMs = Math.max(this.#lastMs, targetMs, this.#machine.lastTimeMs());
     return TimeMs(Math.floor(this.#lastMs));
   }
+
+  /** Returns the time of a confirmed read. See `Consensus.readIndex`. */
+  read(): { readonly timeMs: number; readonly stepMs?: number } {
+    const [timeMs, clocks] = [this.now(), this.#findClocks()];
+    if (clocks !== undefined) this.#stepMs = clocks.steppedNowMs() + (this.#machine.timeOffsetMs?.() ?? 0) - timeMs;
+    return { timeMs, ...buildStepField(this.#machine, this.#stepMs) };
+  }
+}
+
+/** Returns the `stepMs` of a peer message. It is absent without a step, and while a member may be unable to decode it. */
+export function buildStepField(
+  machine: Pick<StateMachine, 'neededVersion'>,
+  stepMs: number,
+): { readonly stepMs?: number } {
+  const isReported = stepMs > clockStepMsMin && (machine.neededVersion?.() ?? 0) >= clockStepFactVersion;
+  return isReported ? { stepMs: Math.min(Math.round(stepMs), Number.MAX_SAFE_INTEGER) } : {};
 }

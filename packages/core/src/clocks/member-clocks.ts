@@ -5,6 +5,7 @@ import {
   leaderClockSkewMsMax,
   voterClockReadingTtlMs,
   clockPollRoundTripMsMax,
+  clockStepMsMin,
 } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
@@ -12,10 +13,14 @@ import type { Raft } from '../raft/raft.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
 import { WallClockFilter, type WallClockFilterOptions } from './wall-clock-filter.ts';
+import { buildStepField } from './log-time.ts';
+import type { StateMachine } from '../port.ts';
 
 /** A voter's wall clock, stored as an offset from this node's monotonic clock. */
 interface Reading {
   readonly aheadMs: number;
+  /** The forward step that the voter delays, which `aheadMs` omits. */
+  readonly stepMs: number;
   readonly readMs: number;
 }
 
@@ -23,7 +28,7 @@ export interface MemberClockTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
-  readonly machine: WallClockFilterOptions['machine'];
+  readonly machine: WallClockFilterOptions['machine'] & Pick<StateMachine, 'neededVersion'>;
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly transferLeader: (to: NodeId) => void;
@@ -45,6 +50,8 @@ export class MemberClockTracker {
   #lastPollMs = Number.NEGATIVE_INFINITY;
   #term: Term | undefined;
   #timeOffsetMs: number | undefined;
+  /** The step that this node delayed when it last discarded the readings. */
+  #ownStepMs = 0;
   #isKnown = false;
   #isSkewed = false;
   #wasSkewed = false;
@@ -59,7 +66,7 @@ export class MemberClockTracker {
     this.#wallClock.read();
   }
 
-  /** Polls the voters' clocks after an election or a rewind, and every `clockPollIntervalMs`. Call once per loop iteration. */
+  /** Polls the voters' clocks after an election, a rewind or a step, and every `clockPollIntervalMs`. Call once per loop iteration. */
   maybePoll(): void {
     const { core, clock } = this.#options;
     if (core.role !== 'leader') {
@@ -82,16 +89,18 @@ export class MemberClockTracker {
 
   /** Responds to the leader's poll with the local wall clock. */
   handleRequest(from: NodeId, id: number): void {
-    this.#options.send(from, { kind: 'clock', from: this.#options.id, id, wallMs: Math.max(0, this.#wallMs()) });
+    const wallMs = Math.max(0, this.#wallMs());
+    const step = buildStepField(this.#options.machine, this.#wallClock.delayedMs);
+    this.#options.send(from, { kind: 'clock', from: this.#options.id, id, wallMs, ...step });
   }
 
-  handleResponse(from: NodeId, id: number, wallMs: number): void {
+  handleResponse(from: NodeId, { id, wallMs, stepMs = 0 }: Extract<PeerMessage, { kind: 'clock' }>): void {
     const { clock } = this.#options;
     const nowMs = clock.nowMs();
     const sentMs = this.#pollSentMs.get(id);
     if (this.#term === undefined || sentMs === undefined || nowMs - sentMs > clockPollRoundTripMsMax) return;
     const tripMs = nowMs - sentMs;
-    this.#readings.set(from, { aheadMs: wallMs - (nowMs - tripMs / 2), readMs: nowMs });
+    this.#readings.set(from, { aheadMs: wallMs - (nowMs - tripMs / 2), stepMs, readMs: nowMs });
   }
 
   /**
@@ -110,15 +119,24 @@ export class MemberClockTracker {
    * the earlier of the two middle values. Expiring leases late is safer than expiring them early.
    */
   nowMs(): number {
-    const { id, clock } = this.#options;
-    const nowMs = clock.nowMs();
-    const ahead = isVoter(this.#voters(), id) ? [this.#wallMs() - nowMs] : [];
-    for (const node of this.#otherVoters()) {
-      const reading = this.#readings.get(node);
-      if (reading !== undefined && nowMs - reading.readMs <= voterClockReadingTtlMs) ahead.push(reading.aheadMs);
-    }
+    const nowMs = this.#options.clock.nowMs();
+    const ahead = this.#listReadings(nowMs).map(({ aheadMs }) => aheadMs);
     ahead.sort((a, b) => a - b);
     return nowMs + (ahead[(ahead.length - 1) >> 1] ?? this.#wallMs() - nowMs);
+  }
+
+  /** Returns the latest time that a majority of the voters' unfiltered clocks has reached, or 0 if no voter delays a step. */
+  steppedNowMs(): number {
+    const nowMs = this.#options.clock.nowMs();
+    const readings = this.#listReadings(nowMs);
+    if (readings.every(({ stepMs }) => stepMs === 0)) return 0;
+    const times = readings.map(({ aheadMs, stepMs }) => nowMs + aheadMs + stepMs).sort((a, b) => b - a);
+    return times[this.#voters().incoming.length >> 1] ?? 0;
+  }
+
+  /** See `Consensus.acceptClockStep`. */
+  acceptStep(untilMs: number): void {
+    this.#wallClock.accept(untilMs);
   }
 
   /** Offset of the leader's clock from the median. Positive if it is ahead. */
@@ -126,15 +144,31 @@ export class MemberClockTracker {
     return this.#term === undefined ? 0 : Math.round(this.#wallMs() - this.nowMs());
   }
 
-  /** A reading from before a rewind may still have the error, to which the new offset would then be added. */
+  #listReadings(nowMs: number): readonly Reading[] {
+    const own = { aheadMs: this.#wallMs() - nowMs, stepMs: this.#wallClock.delayedMs, readMs: nowMs };
+    const readings = isVoter(this.#voters(), this.#options.id) ? [own] : [];
+    for (const node of this.#otherVoters()) {
+      const reading = this.#readings.get(node);
+      if (reading !== undefined && nowMs - reading.readMs <= voterClockReadingTtlMs) readings.push(reading);
+    }
+    return readings;
+  }
+
+  /**
+   * A reading from before a rewind may still have the error, to which the new offset would then be added. One from before
+   * this node's step does not show whether the other machines were paused too.
+   */
   #hasOutdatedReadings(): boolean {
     const { core, machine } = this.#options;
-    return this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
+    this.#wallClock.read();
+    const hasStepped = Math.abs(this.#wallClock.delayedMs - this.#ownStepMs) > clockStepMsMin;
+    return hasStepped || this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
   }
 
   #begin(term: Term): void {
     this.#term = term;
     this.#timeOffsetMs = this.#options.machine.timeOffsetMs?.();
+    this.#ownStepMs = this.#wallClock.delayedMs;
     this.#isKnown = false;
     this.#wasSkewed = false;
     this.#readings.clear();

@@ -23,6 +23,7 @@ export class WallClockFilter {
   #isPlausible = false;
   /** A difference that is not accepted yet, and the monotonic time since which it has lasted. */
   #step: { readonly baseMs: number; readonly sinceMs: number } | undefined;
+  #delayedMs = 0;
 
   constructor(options: WallClockFilterOptions) {
     const { clock } = options;
@@ -46,11 +47,25 @@ export class WallClockFilter {
     this.#isPlausible ||= machine.lastTimeMs() > 0 && this.#baseMs >= this.#getLogBaseMs(nowMs) - clockStepMsMin;
     if (Math.abs(baseMs - this.#baseMs) > clockStepMsMin) this.#examineStep(baseMs, nowMs);
     const aheadMs = baseMs - this.#baseMs;
+    this.#delayedMs = aheadMs > clockStepMsMin ? Math.round(aheadMs) : 0;
     if (Math.abs(aheadMs) > clockStepMsMin) return Math.min(wallMs, this.#baseMs + nowMs);
     // The rate limit makes many small steps count as one large step.
     this.#baseMs += Math.max(-driftMs, Math.min(aheadMs, driftMs));
     this.#step = undefined;
     return wallMs;
+  }
+
+  /** The forward step that the last `read` omitted, in milliseconds, or 0. */
+  get delayedMs(): number {
+    return this.#delayedMs;
+  }
+
+  /** See `Consensus.acceptClockStep`. */
+  accept(untilMs: number): void {
+    const stepMs = Math.round(Math.min(untilMs - this.read(), this.#delayedMs));
+    if (stepMs <= 0) return;
+    this.#options.log('clock-step-accepted', { stepMs });
+    this.#baseMs += stepMs;
   }
 
   #examineStep(baseMs: number, nowMs: number): void {

@@ -44,7 +44,7 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
     case 'clock-request':
       return handlers.clocks.handleRequest(from, message.id);
     case 'clock':
-      return handlers.clocks.handleResponse(from, message.id, message.wallMs);
+      return handlers.clocks.handleResponse(from, message);
     case 'report':
       handlers.disk.handleReport(from, message.report);
       handlers.introductions.handleReport(from, message.report);

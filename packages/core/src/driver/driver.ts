@@ -50,7 +50,7 @@ export class Driver {
   readonly #commits: GroupCommit;
   readonly membership: AppliedMembershipTracker;
   readonly #campaignPolicy: CampaignPolicy;
-  readonly #clocks: MemberClockTracker;
+  readonly clocks: MemberClockTracker;
   readonly #offers: FollowerSnapshotProvider;
   readonly #install: SnapshotInstaller;
   readonly #peers: PeerTransport;
@@ -80,7 +80,7 @@ export class Driver {
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
     this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
     this.#messenger = this.#newPeerMessenger();
-    this.#clocks = this.#newClocks();
+    this.clocks = this.#newClocks();
     this.#disk = this.#newDiskMonitor();
     const parts = {
       id,
@@ -173,7 +173,7 @@ export class Driver {
       snapshotsInstalled: this.#install.installedCount,
       ...this.#disk.status(),
       ...collectRaftDriverCounters(this),
-      clockOffsetMs: this.#clocks.offsetMs,
+      clockOffsetMs: this.clocks.offsetMs,
       clusterHealth: this.leaderRequests.clusterHealth,
     };
   }
@@ -232,7 +232,7 @@ export class Driver {
     });
     const parts = { proposals, reads, state, leaderRequests, membership, introductions };
     const hasProvenKeys = (from: NodeId): boolean => this.#messenger.hasProvenKeys(from);
-    return { raft, onPeerRequest, hasProvenKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
+    return { raft, onPeerRequest, hasProvenKeys, ...parts, clocks: this.clocks, disk: this.#disk };
   }
 
   #newClocks(): MemberClockTracker {
@@ -250,14 +250,14 @@ export class Driver {
   }
 
   #newLeaderReadiness(): LeaderReadiness {
-    const isTimeKnown = (): boolean => this.#clocks.isKnown();
+    const isTimeKnown = (): boolean => this.clocks.isKnown();
     return new LeaderReadiness(this.core, { appliedIndex: () => this.feed.applied, isTimeKnown });
   }
 
   #newTimestampSource(): RaftLogTimestampSource {
     // A read that began before a rewind can end before the new readings arrive. The clocks must not advance its time.
-    const medianMs = (): number => (this.core.role === 'leader' && !this.#clocks.isKnown() ? 0 : this.#clocks.nowMs());
-    return new RaftLogTimestampSource(medianMs, this.#options.machine, this.#options.clock);
+    const findClocks = () => (this.core.role === 'leader' && !this.clocks.isKnown() ? undefined : this.clocks);
+    return new RaftLogTimestampSource(findClocks, this.#options.machine, this.#options.clock);
   }
 
   #newDiskMonitor(): DiskHealthMonitor {
@@ -281,7 +281,7 @@ export class Driver {
     this.membership.epochFencing.update();
     this.#messenger.inbox.empty();
     this.#install.deliver();
-    this.#clocks.maybePoll();
+    this.clocks.maybePoll();
     this.reads.drain();
     this.leaderRequests.calls.drain();
     if (isTick) this.#tick();
@@ -300,7 +300,7 @@ export class Driver {
   }
 
   #tick(): void {
-    this.#clocks.tick();
+    this.clocks.tick();
     this.#disk.tick();
     if (!this.#isFenced) this.core.tick(this.loop.tickPeriods);
     this.leaderRequests.expire();

@@ -239,6 +239,7 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53, term: u53.map(Term) }),
   fc.record({ kind: fc.constant('clock-request' as const), from: nodeId, id: u53 }),
   fc.record({ kind: fc.constant('clock' as const), from: nodeId, id: u53, wallMs: u53 }),
+  fc.record({ kind: fc.constant('clock' as const), from: nodeId, id: u53, wallMs: u53, stepMs: u53 }),
   fc.record({ kind: fc.constant('report' as const), from: nodeId, report }),
   fc.record({ kind: fc.constant('rolled-back' as const), from: nodeId, term: u53, floor: u53 }),
   fc.record({ kind: fc.constant('outdated' as const), from: nodeId, needed: u53 }),
@@ -248,7 +249,11 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({
     kind: fc.constant('read-index-reply' as const),
     id: u53,
-    outcome: fc.oneof(refused, fc.record({ kind: fc.constant('confirmed' as const), index: u53, timeMs: u53 })),
+    outcome: fc.oneof(
+      refused,
+      fc.record({ kind: fc.constant('confirmed' as const), index: u53, timeMs: u53 }),
+      fc.record({ kind: fc.constant('confirmed' as const), index: u53, timeMs: u53, stepMs: u53 }),
+    ),
   }),
 );
 

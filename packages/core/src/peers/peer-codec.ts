@@ -11,8 +11,10 @@ import { readHealthMessage, writeHealthMessage } from './health-codec.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { frameBytesMax, frameMessagesMax, transactionsPerProposalMax } from './limits.ts';
-import type { PeerMessage, RequestRefusalReason } from './peers.ts';
+import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
+import { readReason, writeReason } from './refusal-codec.ts';
+import { readTimeMessage, writeTimeMessage } from './time-codec.ts';
 
 /*
  * Peer frame format. Integers are little-endian, and u53 is a safe integer in 8 bytes.
@@ -26,6 +28,8 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *            |  35 id:u53 (0 index:u53 timeMs:u53 | 1 reason:u8)
  *            |  36 from:u53 sequence:u53 about:u8 id:u53 bytes    sealed: a frame of one message
  *            |  37 from:u53 id:u53 term:u53              read-index, since protocol 4
+ *            |  38 id:u53 index:u53 timeMs:u53 stepMs:u53  a confirmed read during a clock step, since fact version 9
+ *            |  39 from:u53 id:u53 wallMs:u53 stepMs:u53   clock with a delayed step, since fact version 9
  *            |  40 from:u53 id:u53                       clock-ask
  *            |  41 from:u53 id:u53 wallMs:u53            clock
  *            |  42 from:u53 id:u53 ask                   see leader-request-codec.ts
@@ -53,13 +57,6 @@ const raftTypes = [
   'snapshot',
   'timeout-now',
 ] as const satisfies readonly Message['type'][];
-const reasons = [
-  'no-leader',
-  'sealed',
-  'busy',
-  'too-large',
-  'disk-full',
-] as const satisfies readonly RequestRefusalReason[];
 const sealedKinds = [
   'propose',
   'leader-request',
@@ -77,11 +74,8 @@ const snapshotMemberListKind = 13;
 const proposeKind = 32;
 const proposedKind = 33;
 const readIndexKind = 34;
-const readIndexReplyKind = 35;
 const sealedKind = 36;
 const readIndexWithTermKind = 37;
-const clockRequestKind = 40;
-const clockKind = 41;
 const leaderRequestKind = 42;
 const leaderResponseKind = 43;
 
@@ -153,21 +147,9 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
     case 'read-index':
       return writeReadIndex(writer, message);
     case 'read-index-reply':
-      writer.u8(readIndexReplyKind);
-      writer.u53('id', message.id);
-      writeReadOutcome(writer, message.outcome);
-      return;
     case 'clock-request':
-      writer.u8(clockRequestKind);
-      writer.u53('from', message.from);
-      writer.u53('id', message.id);
-      return;
     case 'clock':
-      writer.u8(clockKind);
-      writer.u53('from', message.from);
-      writer.u53('id', message.id);
-      writer.u53('wall clock', message.wallMs);
-      return;
+      return writeTimeMessage(writer, message);
     case 'leader-request':
       writer.u8(leaderRequestKind);
       writer.u53('from', message.from);
@@ -215,7 +197,7 @@ function writeSealed(writer: FrameWriter, message: Extract<PeerMessage, { kind: 
 function writeProposed(writer: FrameWriter, outcome: Extract<PeerMessage, { kind: 'proposed' }>['outcome']): void {
   if (outcome.kind === 'refused') {
     writer.u8(1);
-    writer.u8(reasons.indexOf(outcome.reason));
+    writeReason(writer, outcome.reason);
     return;
   }
   writer.u8(0);
@@ -229,20 +211,6 @@ function writeReadIndex(writer: FrameWriter, { from, id, term }: Extract<PeerMes
   writer.u53('from', from);
   writer.u53('id', id);
   if (term !== undefined) writer.u53('term', term);
-}
-
-function writeReadOutcome(
-  writer: FrameWriter,
-  outcome: Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'],
-): void {
-  if (outcome.kind === 'refused') {
-    writer.u8(1);
-    writer.u8(reasons.indexOf(outcome.reason));
-    return;
-  }
-  writer.u8(0);
-  writer.u53('index', outcome.index);
-  writer.u53('time', outcome.timeMs);
 }
 
 function writeRaft(writer: FrameWriter, message: Message): void {
@@ -314,12 +282,6 @@ function readMessage(reader: FrameReader): PeerMessage {
       return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id') };
     case readIndexWithTermKind:
       return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id'), term: reader.term('term') };
-    case readIndexReplyKind:
-      return { kind: 'read-index-reply', id: reader.u53('id'), outcome: readReadOutcome(reader) };
-    case clockRequestKind:
-      return { kind: 'clock-request', from: reader.node('from'), id: reader.u53('id') };
-    case clockKind:
-      return { kind: 'clock', from: reader.node('from'), id: reader.u53('id'), wallMs: reader.u53('wall clock') };
     case leaderRequestKind:
       return {
         kind: 'leader-request',
@@ -339,7 +301,10 @@ function readMessage(reader: FrameReader): PeerMessage {
     case leaderResponseKind:
       return { kind: 'leader-response', id: reader.u53('id'), answer: readLeaderResponse(reader) };
     default:
-      return readHealthMessage(reader, kind) ?? { kind: 'raft', message: readRaft(reader, kind) };
+      return (
+        readTimeMessage(reader, kind) ??
+        readHealthMessage(reader, kind) ?? { kind: 'raft', message: readRaft(reader, kind) }
+      );
   }
 }
 
@@ -360,15 +325,6 @@ function readProposed(reader: FrameReader): Extract<PeerMessage, { kind: 'propos
     term: reader.u53('term'),
     firstOrdinal: reader.u53('first ordinal'),
   };
-}
-
-function readReadOutcome(reader: FrameReader): Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'] {
-  if (reader.flag('refused')) return { kind: 'refused', reason: readReason(reader) };
-  return { kind: 'confirmed', index: reader.u53('index'), timeMs: reader.u53('time') };
-}
-
-function readReason(reader: FrameReader): RequestRefusalReason {
-  return reader.oneOf('reason', reasons, 0);
 }
 
 function readRaft(reader: FrameReader, kind: number): Message {

@@ -32,12 +32,19 @@ export type PeerMessage =
       readonly kind: 'read-index-reply';
       readonly id: number;
       readonly outcome:
-        | { readonly kind: 'confirmed'; readonly index: number; readonly timeMs: number }
+        | { readonly kind: 'confirmed'; readonly index: number; readonly timeMs: number; readonly stepMs?: number }
         | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
     }
   /** The leader's request for a voter's wall clock. */
   | { readonly kind: 'clock-request'; readonly from: NodeId; readonly id: number }
-  | { readonly kind: 'clock'; readonly from: NodeId; readonly id: number; readonly wallMs: number }
+  /** `stepMs` is the forward step that the voter delays, which `wallMs` omits. */
+  | {
+      readonly kind: 'clock';
+      readonly from: NodeId;
+      readonly id: number;
+      readonly wallMs: number;
+      readonly stepMs?: number;
+    }
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeStatusReport }
   /**
    * Notifies the receiver that its disk was rolled back: its term or log is now behind the values that it reported

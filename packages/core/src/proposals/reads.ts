@@ -87,7 +87,7 @@ export class ReadIndexQueue {
     if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
     const { core, leadership, time, acceptsRaftFrom } = this.#options;
     const index = leadership.isReady() && acceptsRaftFrom(node) ? core.confirmFollowerRead(node, term) : undefined;
-    if (index !== undefined) return this.#respond(node, id, { kind: 'confirmed', index, timeMs: time.now() });
+    if (index !== undefined) return this.#respond(node, id, { kind: 'confirmed', index, ...time.read() });
     if (this.#peerWaiting.length >= queuedFollowerReadsMax) {
       return this.#respond(node, id, { kind: 'refused', reason: 'busy' });
     }
@@ -99,9 +99,9 @@ export class ReadIndexQueue {
   confirmed({ id, index }: ReadIndexResult): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
-    const timeMs = this.#options.time.now();
-    for (const read of round.reads) read.done({ kind: 'confirmed', index, timeMs });
-    for (const peer of round.peerReads) this.#respond(peer.node, peer.id, { kind: 'confirmed', index, timeMs });
+    const outcome = { kind: 'confirmed', index, ...this.#options.time.read() } as const;
+    for (const read of round.reads) read.done(outcome);
+    for (const peer of round.peerReads) this.#respond(peer.node, peer.id, outcome);
   }
 
   /** Requeues a batch of reads whose ReadIndex request Raft dropped. */
@@ -119,7 +119,7 @@ export class ReadIndexQueue {
     if (round?.with !== 'leader') return;
     if (outcome.kind === 'confirmed') {
       const index = LogIndex(outcome.index);
-      for (const read of round.reads) read.done({ kind: 'confirmed', index, timeMs: outcome.timeMs });
+      for (const read of round.reads) read.done({ ...outcome, index });
     } else if (outcome.reason === 'no-leader' || outcome.reason === 'sealed') {
       this.#refusedBy = round.leader;
       this.#waiting.push(...round.reads);

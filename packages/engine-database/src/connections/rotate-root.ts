@@ -5,6 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
@@ -155,3 +156,15 @@ export async function canLogIn(call: Call, connection: Connection): Promise<bool
     throw error;
   }
 }
+
+export const rootRotationTimer: TimerRule = {
+  prefix: connectionStorageKey(''),
+  isCalendar: true,
+  rotationPath: 'config/',
+  findDueMs: (state, name) => {
+    const connection = findConnection(state, name);
+    if (connection?.staticRole !== '' || connection.isRotatedBySource || connection.isRotationDisabled)
+      return undefined;
+    return connection.rotateAtMs || undefined;
+  },
+};

@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireAdministratorLogin, usesAdministrator } from './administrator-role.ts';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
@@ -153,3 +154,13 @@ async function restoreNewerCredential(call: Call, name: string, written: StaticC
     rotation = newest.rotation;
   }
 }
+
+export const staticRotationTimer: TimerRule = {
+  prefix: staticRoleStorageKey(''),
+  isCalendar: true,
+  rotationPath: 'static-roles/',
+  findDueMs: (state, name) => {
+    const role = findStaticRole(state, name);
+    return role === undefined || role.isRotatedBySource ? undefined : role.rotateAtMs || undefined;
+  },
+};

@@ -6,6 +6,7 @@ import { parseHostOrEmail } from '@lockstep/x509/hostnames';
 import { csrBytesMax } from '@lockstep/x509/limits';
 import { encodePem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
 import { buildParsedRole } from '../roles/role-profile.ts';
@@ -35,6 +36,7 @@ export async function finalizeOrder(
   if (status === 'valid') return { body: formatOrder(directory, current) };
   if (status !== 'ready')
     throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
+  requireExpiryOutsideStep(call, order.expiresMs);
   const csr = parseCsr(payload['csr']);
   checkCsrNames(csr, order.identifiers);
   const decision = await issueForOrder(request, account, current, csr);

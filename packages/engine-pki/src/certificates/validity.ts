@@ -3,6 +3,7 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isMisdated } from '@lockstep/x509/ca-time';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { formatIsoTime } from '../iso-time.ts';
 import { latestX509TimestampMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
@@ -33,7 +34,7 @@ export type ValidityContext = Pick<Call, 'now' | 'mount'>;
  * `leaf_not_after_behavior`.
  */
 export function computeLeafValidity(
-  call: ValidityContext & Pick<Call, 'state' | 'cluster'>,
+  call: ValidityContext & Pick<Call, 'state' | 'cluster' | 'clockStepMs'>,
   role: Role,
   issuer: ParsedIssuer,
   requested: RequestedValidity,
@@ -63,6 +64,7 @@ export function computeLeafValidity(
   const end = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
     applyIssuerExpiry(desired.notAfterMs, issuer, behavior),
   );
+  requireExpiryOutsideStep(call, end.notAfterMs);
   return checkValidityOrder({
     notBeforeMs: computeNotBefore(call, role, requested),
     notAfterMs: end.notAfterMs,

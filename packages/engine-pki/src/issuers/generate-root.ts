@@ -9,6 +9,7 @@ import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, type SignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { formatKeyStore } from '../certificates/reply-format.ts';
 import { computeRootValidity } from '../certificates/validity.ts';
 import { getCrlShard } from '../revocation/revoked-shards.ts';
@@ -45,6 +46,7 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
       { field: 'common_name' },
     );
   const validity = computeRootValidity(call, values);
+  requireExpiryOutsideStep(call, validity.notAfterMs);
   const existing = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);

@@ -15,6 +15,7 @@ import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import {
   copyCsrExtensions,
   getWarningsForIgnoredNames,
@@ -82,6 +83,8 @@ export async function signIntermediate(
   if (isEmptyName(caNames.subject) && countAlternativeNames(caNames.names.alternatives) === 0)
     throw fieldError('common_name', 'is required if the certificate has no other name');
   const validity = computeIntermediateValidity(call, issuer, values);
+  // A child mount's rotation continues, or its CA could expire while the clocks are wrong.
+  if (call.caller !== undefined) requireExpiryOutsideStep(call, validity.notAfterMs);
   const keyId = await resolveSubjectKeyId(call, { csr, caNames, skid: values.skid });
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call, issuer);

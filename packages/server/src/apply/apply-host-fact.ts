@@ -72,6 +72,7 @@ function completeJob(host: WritableState, job: JobCompleted): undefined {
     setMountCondition(host, { mount: job.mount, path: job.key }, undefined);
 }
 
+/** The transaction expects the timer to be unchanged (`JobRecorder`), so the deferral replaces no newer time. */
 function deferJob(host: WritableState, job: JobDeferred): undefined {
   // The job was completed or canceled in the meantime.
   if (getJobRunTime(host, job) === undefined) return;

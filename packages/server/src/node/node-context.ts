@@ -26,6 +26,7 @@ import type { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import type { TraceExporter } from '../telemetry/tracing/traces.ts';
 import type { LogMonitor } from '../telemetry/log-monitor.ts';
 import type { ClockSurveyor } from '../features/time/survey-clocks.ts';
+import type { ClockStepAcceptor } from '../features/time/accept-route.ts';
 
 /** The components of a running node. */
 export interface NodeContext {
@@ -55,6 +56,7 @@ export interface NodeContext {
   readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
   readonly diagnostics: DiagnosticQueries;
   readonly surveyClocks: ClockSurveyor;
+  readonly acceptClockStep: ClockStepAcceptor;
   readonly useWriter: UseWriter;
   readonly flushMembers: FlushMembers;
   readonly promoter: RegionPromoter;

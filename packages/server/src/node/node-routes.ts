@@ -24,6 +24,8 @@ import { monitorRoute } from './monitor-route.ts';
 import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
 import { sealRoutes } from './seal-routes.ts';
 import { rewindRoute } from '../features/time/rewind-route.ts';
+import { overdueRotationsRoute } from '../features/scheduler/overdue-rotations.ts';
+import { acceptRoute } from '../features/time/accept-route.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -43,7 +45,9 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
   breakGlassRoute,
   promoteRoute,
+  acceptRoute,
   rewindRoute,
+  overdueRotationsRoute,
   ...failbackRoutes,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,

@@ -66,6 +66,7 @@ import { defineClockSurvey } from '../features/time/survey-clocks.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
+import { defineClockStepAcceptor } from '../features/time/accept-route.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -405,6 +406,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     promoter: dependencies.promoter,
     monitors: new Set(),
     certificates: new Set(),
+    acceptClockStep: defineClockStepAcceptor(dependencies),
     surveyClocks: defineClockSurvey(dependencies, host),
     diagnostics: defineDiagnosticQueries(dependencies, () => node),
   };

@@ -30,6 +30,7 @@ import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { getTokenLinks } from '@lockstep/auth/token/links';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findAuditedWorkload } from './audit/audited-workload.ts';
@@ -81,6 +82,7 @@ export interface NamespaceGrant {
  * Authenticates a request. All requests pass through here, except those that a sealed node serves.
  *
  * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
+ * @throws {LockstepError} `unavailable` if the token expires within a clock step that the cluster delays.
  */
 export function authenticateRequest(
   host: Authorizer,
@@ -88,16 +90,17 @@ export function authenticateRequest(
   scope: Scope,
   now: TimeMs,
 ): Principal | undefined {
-  if (request.token === undefined) return undefined;
+  const { token: presented } = request;
+  if (presented === undefined) return undefined;
   const tokens = ignoreConflicts(host.state(clusterMounts.token), '`token-alive` checks the token and its ancestors');
-  const token =
-    findValidToken(host, request.token, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
+  const token = findValidToken(host, presented, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   // A batch token has no `token-alive`, so its request must depend on the blocks themselves.
   if (isBatchToken(token) && isBlocked(host.state(clusterMounts.token), () => getTokenLinks(token))) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token, () => findAuditedWorkload(host, token));
   else if (!unwrapPaths.test(request.path)) return undefined;
+  requireSameAcrossStep(host.getRequestTime(now), (ms) => findValidToken(host, presented, ms, tokens) !== undefined);
   const permissions = resolvePermissions(host, token, scope);
   host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
   return permissions === undefined ? undefined : { ...permissions, token, expects: expectTokenValid(token) };

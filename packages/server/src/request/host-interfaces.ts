@@ -13,6 +13,7 @@ import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts'
 import type { HostFeatures } from './host-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import type { ConflictQueues } from './conflicts/conflict-queues.ts';
+import type { RequestTime } from '@lockstep/contract/clock-step';
 
 /** Reads this node's copy of the replicated state. */
 export interface StateReader {
@@ -33,6 +34,8 @@ export interface StateReader {
   readonly rollback: StateRollback;
   /** The corrections of the cluster time. See `ClusterTime`. */
   readonly time: TimeRewinds;
+  /** Adds the delayed clock step, if any, to a time from `confirmRead`. */
+  readonly getRequestTime: (now: number) => RequestTime;
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
   /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */

@@ -17,7 +17,7 @@ import { isExpectationMet } from '../apply/expectations.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
-import type { ReplicatedLog } from './replicated-log.ts';
+import type { ReplicatedLog, ReadTime } from './replicated-log.ts';
 import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';
 import type { RequestAuditor } from './audit/request-auditor.ts';
@@ -53,6 +53,7 @@ import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import { withCarriedBlocks } from '@lockstep/auth/token/containment/blocks';
+import type { RequestTime } from '@lockstep/contract/clock-step';
 import type { OffloadTask } from '../offload/run-offloaded-function.ts';
 import { JobFailureLog } from '../telemetry/job-failures.ts';
 
@@ -111,6 +112,8 @@ export class Host implements Authorizer, EngineRunner {
   readonly #tracking = new AsyncLocalStorage<{ reads: ReadSet | undefined } | undefined>();
   /** Log time minus monotonic time, at the last confirmed read. */
   #logTimeBaseMs: number | undefined;
+  /** The last confirmed read during a clock step. It outlives the step, because requests with its time may be in flight. */
+  #steppedRead: ReadTime | undefined;
 
   constructor(options: HostOptions) {
     this.scheduler = options.scheduler;
@@ -185,9 +188,18 @@ export class Host implements Authorizer, EngineRunner {
   }
 
   async confirmRead(deadline: number): Promise<TimeMs> {
-    const logTimeMs = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
-    this.#logTimeBaseMs = logTimeMs - performance.now();
-    return TimeMs(logTimeMs - this.time.offsetMs);
+    const read = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+    this.#logTimeBaseMs = read.timeMs - performance.now();
+    const steppedMs = this.#steppedRead?.timeMs ?? 0;
+    // A read with the same time and no step shows that the clocks were corrected.
+    if (read.stepMs > 0 || read.timeMs === steppedMs)
+      this.#steppedRead = { ...read, timeMs: Math.max(read.timeMs, steppedMs) };
+    return TimeMs(read.timeMs - this.time.offsetMs);
+  }
+
+  getRequestTime(now: number): RequestTime {
+    const read = this.#steppedRead;
+    return { now, clockStepMs: read !== undefined && now + this.time.offsetMs <= read.timeMs ? read.stepMs : 0 };
   }
 
   /** Extrapolates the cluster time from the last confirmed read, or returns `wallMs` without one. Never use it to grant access. */
@@ -290,6 +302,7 @@ export class Host implements Authorizer, EngineRunner {
     return {
       state: this.state(options.mount.view.id),
       now: options.now,
+      clockStepMs: this.getRequestTime(options.now).clockStepMs,
       random: this.#options.random,
       mount: options.mount.view,
       namespace: scope,

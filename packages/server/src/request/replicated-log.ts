@@ -1,5 +1,4 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { TimeMs } from '@lockstep/contract/ids';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
 import type { Consensus, NodeStatus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
@@ -10,11 +9,17 @@ import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { StandbyProgress } from './standby/standby-progress.ts';
 
+/** The log time of a confirmed read, and the clock step that the cluster delayed at that time, or 0. */
+export interface ReadTime {
+  readonly timeMs: number;
+  readonly stepMs: number;
+}
+
 /** The Raft log as a `Host` uses it; `Host` documents the methods. A request worker reaches it through the main thread. */
 export interface ReplicatedLog {
   readonly waits: DeadlineTracker;
   readonly listMembers: () => readonly Member[];
-  readonly confirmRead: (deadline: number) => Promise<TimeMs>;
+  readonly confirmRead: (deadline: number) => Promise<ReadTime>;
   readonly record: (
     transaction: Uint8Array,
     deadline: number,
@@ -42,12 +47,15 @@ export function createReplicatedLog(
     waitForStandby: (timeoutMs) => standby.wait(timeoutMs),
     listMembers: () => consensus.status().members,
     confirmRead: (deadline) =>
-      pendingWrites.waits.until<TimeMs>(
+      pendingWrites.waits.until<ReadTime>(
         deadline,
         (resolve, reject) =>
           consensus.readIndex((outcome) => {
             if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
-            else pendingWrites.whenApplied(outcome.index, () => resolve(TimeMs(outcome.timeMs)));
+            else
+              pendingWrites.whenApplied(outcome.index, () =>
+                resolve({ timeMs: outcome.timeMs, stepMs: outcome.stepMs ?? 0 }),
+              );
           }),
         (_, reject) => reject(createReadTimeoutError()),
       ),

@@ -3,6 +3,7 @@ import { type FieldValues, objectField, textField } from '@lockstep/contract/fie
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { createBuiltInRouteFactory, type BuiltInDecision } from '@lockstep/contract/built-in-route';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { applyIdentityFact } from '../apply.ts';
 import { type IdentityFact, identityFacts } from '../facts.generated.ts';
 import { pendingLoginStorageKey } from './keys.ts';
@@ -41,6 +42,7 @@ function continueLogin(call: Call, input: FieldValues<typeof fields>): BuiltInDe
   const pending = readPendingLogin(call.state, id);
   if (pending === undefined) throw invalidRequestId('is unknown, has expired, or was replaced by newer logins');
   call.noteLogin({ user: pending.displayName });
+  requireExpiryOutsideStep(call, pending.expiresMs);
   if (pending.expiresMs <= call.now) throw invalidRequestId('has expired');
   if (pending.isCompleted && call.supersedes === undefined) throw invalidRequestId('was already validated');
   if (wasWrittenBeforeRollback(call, key)) throw invalidRequestId('predates a restore or recovery');

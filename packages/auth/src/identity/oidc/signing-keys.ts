@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import { oidcSigningKeyStorageKey, oidcKeyPrefix } from '../keys.ts';
 import { signingKeyVersionsMax } from '../limits.ts';
 import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
@@ -113,3 +114,9 @@ export function listPublishedKeyVersions(call: Call, names: readonly string[]): 
     return versions.map((version) => ({ ...version, algorithm: key?.algorithm ?? '' }));
   });
 }
+
+export const keyRotationTimer: TimerRule = {
+  prefix: oidcKeyPrefix,
+  rotationPath: 'oidc/key/',
+  findDueMs: (state, name) => findSigningKey({ state }, name)?.nextRotationMs || undefined,
+};

@@ -6,6 +6,7 @@ import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { provenanceClaim, createLink, derivePrincipal } from '@lockstep/contract/provenance';
+import { requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcKeyPrefix } from '../keys.ts';
 import { nameLengthMax, oidcKeysOrRolesMax, signedTokenLengthMax } from '../limits.ts';
@@ -65,6 +66,7 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     throw new LockstepError('invalid-input', "the entity of the request's token belongs to another namespace", {
       hint: "use a role of the token's own namespace",
     });
+  requireTtlOutsideStep(call, role.ttlSeconds);
   const seconds = Math.floor(call.now / 1000);
   const claims = {
     ...renderClaims(role.template, { identity: caller.identity, nowMs: call.now }),
@@ -104,6 +106,7 @@ async function introspect(
         ...(input.client_id === '' ? {} : { audience: input.client_id }),
       },
     );
+    requireExpiryOutsideStep(call, 1000 * (payload.exp ?? 0));
     const entity = readEntity(call.state, payload.sub ?? '');
     const issuedMs = 1000 * (payload.iat ?? 0) + call.cluster.time().offsetMs;
     const link = createLink(derivePrincipal(call.namespace.id, 'entity', payload.sub ?? ''), issuedMs);

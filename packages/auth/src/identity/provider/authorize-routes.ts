@@ -5,6 +5,7 @@ import { type FieldValues, integerField, ignoreEmpty, textField } from '@lockste
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { decodeJwt, errors } from 'jose';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { deriveLoginPrincipal } from '../../token/links.ts';
 import { type IdentityFact, type OidcClient, oidcGrantCodec, type OidcProvider } from '../facts.generated.ts';
 import { signedTokenLengthMax } from '../limits.ts';
@@ -171,6 +172,7 @@ function authorize(call: Call, input: AuthorizationRequest): Decision<IdentityFa
     findChallengeError(input, client);
   const { caller } = call;
   if (error !== undefined || caller === undefined) return { reply: buildOAuthReply({ ...error, state, iss }, 400) };
+  requireTtlOutsideStep(call, codeTtlSeconds);
   const id = generateGrantId(call);
   const code = generateCredential(call, 'code', id);
   const isHashed = input.code_challenge === '' || input.code_challenge_method === 'S256';

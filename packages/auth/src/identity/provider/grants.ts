@@ -7,6 +7,7 @@ import { buildDeletion } from '@lockstep/contract/read-set';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { readCounter } from '@lockstep/contract/counter';
 import { scanKeys } from '@lockstep/contract/scan-keys';
+import { type TimerRule, findTimerRule } from '@lockstep/contract/scheduled-job';
 import type { IdentityFact, OidcGrant } from '../facts.generated.ts';
 import { grantPrefix, grantStorageKey, idTokenExpiryPrefix } from './keys.ts';
 import { findClient, readGrant } from './records.ts';
@@ -74,15 +75,21 @@ export const grantStore: CredentialStore<Decision<IdentityFact>> = {
 };
 
 /** The prefixes of the timers that {@link deleteExpiredRecord} handles. */
-export const providerTimerPrefixes: readonly string[] = [grantPrefix, idTokenExpiryPrefix];
+export const providerTimers: readonly TimerRule[] = [
+  { prefix: grantPrefix, class: 'exempt', findDueMs: (state, id) => readGrant(state, id)?.expiresMs },
+  {
+    prefix: idTokenExpiryPrefix,
+    class: 'exempt',
+    findDueMs: (state, id) =>
+      readCounter(state.get(idTokenExpiryPrefix + id)) - state.rewoundMs(idTokenExpiryPrefix + id),
+  },
+];
 
 /** Deletes a grant, or the expiry of an entity's ID tokens, unless a request has just extended it. */
 export function deleteExpiredRecord(call: Call, key: string): Decision<IdentityFact> {
   const isGrant = key.startsWith(grantPrefix);
   const id = key.slice((isGrant ? grantPrefix : idTokenExpiryPrefix).length);
-  const expiresMs = isGrant
-    ? (readGrant(call.state, id)?.expiresMs ?? 0)
-    : readCounter(call.state.get(key)) - call.state.rewoundMs(key);
+  const expiresMs = findTimerRule(providerTimers, key)?.findDueMs?.(call.state, id) ?? 0;
   if (expiresMs > call.now) return { reply: {} };
   return { facts: [{ type: isGrant ? 'oidcGrantRemoved' : 'oidcIdTokensExpired', id }], reply: {} };
 }

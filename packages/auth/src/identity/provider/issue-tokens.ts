@@ -5,6 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { provenanceClaim } from '@lockstep/contract/provenance';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { SignJWT } from 'jose';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { IdentityFact, OidcClient, OidcGrant, OidcKey, OidcProvider } from '../facts.generated.ts';
 import { isActiveKeyVersion } from '../oidc/signing-keys.ts';
 import { getProviderUrls } from './discovery-routes.ts';
@@ -41,6 +42,7 @@ export async function issueTokens(
   if ('refusal' in subject) return endGrant(grant, createOAuthError('invalid_grant', subject.refusal));
   const rendered = renderScopeClaims(call, provider, scopes, subject);
   if (isOAuthError(rendered)) return endGrant(grant, rendered);
+  requireTtlOutsideStep(call, Math.min(client.accessTokenTtlSeconds, client.idTokenTtlSeconds));
   const accessToken = generateCredential(call, 'access', grant.id);
   const refreshToken = grant.refreshExpiresMs > call.now ? generateRefreshToken(call, grant.id, previous) : undefined;
   const accessExpiresMs = call.now + client.accessTokenTtlSeconds * 1000;

@@ -2,6 +2,7 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { IdentityFact, OidcClient, OidcGrant } from '../facts.generated.ts';
 import { findSigningKey } from '../oidc/signing-keys.ts';
 import { findGrantOf, getFamily, hashCredential } from './grants.ts';
@@ -89,6 +90,7 @@ async function redeemCode(call: Call, issuer: TokenIssuer, input: TokenRequest):
   // RFC 6749, section 4.1.2.
   if (isRedeemed(grant))
     return endGrant(grant, createOAuthError('invalid_grant', 'the code was already used; its tokens are now revoked'));
+  requireExpiryOutsideStep(call, grant.expiresMs);
   const refreshExpiresMs = call.now + issuer.client.refreshTokenTtlSeconds * 1000;
   return await issueTokens(call, issuer, { ...grant, refreshExpiresMs }, { scopes: grant.scopes, code: input.code });
 }
@@ -131,6 +133,7 @@ async function refresh(call: Call, issuer: TokenIssuer, input: TokenRequest): Pr
   // A shorter `refresh_token_ttl` also applies to existing grants, from their next refresh.
   const refreshExpiresMs = Math.min(grant.refreshExpiresMs, call.now + issuer.client.refreshTokenTtlSeconds * 1000);
   if (refreshExpiresMs <= call.now) return refuseTokenRequest(unknownGrant);
+  requireExpiryOutsideStep(call, refreshExpiresMs);
   const requested = input.scope === '' ? grant.scopes : input.scope.split(' ');
   // Clients repeat the scopes of their authorization request, which may include unsupported ones.
   const scopes = issuer.provider.scopes.filter((scope) => requested.includes(scope));

@@ -1,5 +1,6 @@
 // The UserInfo endpoint (OpenID Connect Core, section 5.3). It is the only route that accepts an access token.
 import { type Call, createRouteFactory, type Reply, type Route } from '@lockstep/contract/engine';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { IdentityFact } from '../facts.generated.ts';
 import { findGrantOf, hashCredential } from './grants.ts';
 import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError } from './oauth-reply.ts';
@@ -25,6 +26,7 @@ function readUserinfo(call: Call, name: string): Reply {
   const grant = findGrantOf(call, 'access', token);
   if (grant?.accessTokenHash !== hashCredential(token) || grant.accessExpiresMs <= call.now || grant.provider !== name)
     return refuse(createOAuthError('invalid_token', 'access token is invalid or expired'));
+  requireExpiryOutsideStep(call, grant.accessExpiresMs);
   const provider = findProvider(call.state, name);
   const client = findClient(call.state, grant.clientName);
   if (provider === undefined || client === undefined || client.isDisabled || !allowsClient(provider, client.clientId))

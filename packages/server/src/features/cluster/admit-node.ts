@@ -14,6 +14,7 @@ import { inviteStorageKey } from '@lockstep/engine-system/keys';
 import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { fetchMembers, requestMembershipChange } from './leader-requests.ts';
 import { issueNodeCertificate } from './cluster-ca.ts';
 import type { JoinRateLimiter } from './join-rate-limiter.ts';
@@ -119,6 +120,7 @@ async function consumeInvitation(
   }
   if (invite.expiresMs <= call.now)
     throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
+  requireExpiryOutsideStep(call, invite.expiresMs);
   const key = inviteStorageKey(invite.id);
   if (wasWrittenBeforeRollback(call, key))
     throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');

@@ -46,8 +46,9 @@ export class SubscriptionAuthorizer {
   authorize(nowMs: number): SubscriberPermissions {
     const now = TimeMs(nowMs);
     const cached = this.#cached;
+    const latest = TimeMs(now + this.#host.getRequestTime(now).clockStepMs);
     const isCurrent =
-      cached?.restoredIndex === this.#host.restoredIndex && this.#host.areExpectationsMet(cached.expects, now);
+      cached?.restoredIndex === this.#host.restoredIndex && this.#host.areExpectationsMet(cached.expects, latest);
     if (cached !== undefined && isCurrent) return cached;
     const reads = new ReadSet();
     const evaluated = this.#host.trackReads(reads, () => this.#evaluate(now));

@@ -6,6 +6,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { ReadSet } from '@lockstep/contract/read-set';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { requireExpiryOutsideStep, requireTtlOutsideStep, type RequestTime } from '@lockstep/contract/clock-step';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner } from '../../request/host-interfaces.ts';
@@ -30,7 +31,7 @@ export async function renewLease(host: EngineRunner, options: Renewal): Promise<
 }
 
 interface Renewal {
-  readonly call: LeaseCall;
+  readonly call: LeaseCall & RequestTime;
   readonly id: string;
   readonly incrementSeconds: number;
 }
@@ -51,6 +52,9 @@ async function renew(
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
   if (!areRequestedCallsAllowed(host)) throw createExternalCallsPausedError();
+  // The engine may change an external system, so the known times are checked first.
+  requireExpiryOutsideStep(call, lease.expiresMs);
+  requireTtlOutsideStep(call, incrementSeconds);
   const renewal = {
     payload: lease.payload,
     issuedMs: TimeMs(lease.issuedMs),
@@ -69,6 +73,7 @@ async function renew(
   const longestMs = call.now + ttl.seconds * 1_000;
   const expiresMs = lease.maxExpiresMs === 0 ? longestMs : Math.min(lease.maxExpiresMs, longestMs);
   if (ttl.seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
+  requireExpiryOutsideStep(call, expiresMs);
   const { factVersion } = host;
   const renewed = leaseFacts.encode({
     type: 'leaseRenewed',

@@ -10,6 +10,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginError, PluginSecret } from '@lockstep/plugin-host/backend';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { Host } from '../../request/host.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import { expectWithinQuotas } from '../../request/namespace-quotas.ts';
@@ -68,6 +69,7 @@ export async function recordPluginLease(
 ): Promise<void> {
   if (lease.payload.length > issuedPayloadBytesMax)
     throw new LockstepError('too-large', `the plugin's leased response has more than ${issuedPayloadBytesMax} bytes`);
+  requireExpiryOutsideStep(host.getRequestTime(lease.issuedMs), lease.expiresMs);
   const deadline = performance.now() + requestDeadlineMs;
   const retried = { tenant: getTenantId(mount.scope), route: 'plugin lease', deadline };
   await retryConflicts(host.conflicts, retried, async (retrier, isRetry) => {

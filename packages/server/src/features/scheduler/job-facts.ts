@@ -22,6 +22,15 @@ export function buildHostFact({ factVersion }: Versioned, fact: HostFact): FactR
 export const buildDoneFact = (host: Versioned, job: JobCompleted): FactRecord =>
   buildHostFact(host, { type: 'jobCompleted', ...job });
 
+/** Returns the fact that sets a job's time, or none before fact version 6. */
+export function buildScheduleFacts(
+  host: Versioned,
+  { mount, key }: ScheduledJobId,
+  atMs: number,
+): readonly FactRecord[] {
+  return host.factVersion < 6 ? [] : [buildHostFact(host, { type: 'jobScheduled', mount, key, atMs })];
+}
+
 /** Returns the record of a job's consecutive failures. If there are none, it has 0 attempts and starts at `nowMs`. */
 export function readFailures(
   host: Pick<LogWriter, 'state'>,

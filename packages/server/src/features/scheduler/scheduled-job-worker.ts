@@ -23,7 +23,7 @@ import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
 import { FairQueue, type FairQueueLimits } from '../../offload/fair-queue.ts';
-import { addFailure, buildDoneFact, buildHostFact, readFailures } from './job-facts.ts';
+import { addFailure, buildDoneFact, buildScheduleFacts, readFailures } from './job-facts.ts';
 import { type JobContext, TimerRunner } from './timer-runner.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
@@ -33,6 +33,19 @@ import { isClusterFailure } from '../../telemetry/job-failures.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import type { Host } from '../../request/host.ts';
 import { findScope } from '../../request/scope.ts';
+import { JobRecorder } from './job-recorder.ts';
+
+interface LeaseJob {
+  /** Undefined if the lease is still valid or gone. */
+  readonly lease: Lease | undefined;
+  readonly leaseUnchanged: TransactionExpectation;
+  /** The facts that complete the job. If it has run early, they schedule it again. */
+  readonly completion: readonly FactRecord[];
+}
+
+interface LeaseRun extends JobContext {
+  readonly recorder: JobRecorder;
+}
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -213,10 +226,10 @@ export class ScheduledJobWorker {
     const expects: TransactionExpectation[] = [];
     const reports: (() => void)[] = [];
     for (const due of batch) {
-      const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
-      facts.push(buildDoneFact(this.#host, due));
-      if (lease === undefined) continue;
+      const { lease, leaseUnchanged, completion } = this.#readEndedLease(due, context.now);
+      facts.push(...completion);
       expects.push(leaseUnchanged);
+      if (lease === undefined) continue;
       reports.push(this.#prepareRemovalReport(lease, due));
       facts.push(...(await revokeCredential(this.#host, { lease, ...context })).facts);
     }
@@ -233,16 +246,18 @@ export class ScheduledJobWorker {
     return () => this.#onRemoved(group, 1, this.#lastScanMs - atMs);
   }
 
-  /** Reads a job's lease, and the precondition that it is unchanged. `lease` is undefined if it is still valid or gone. */
-  #readEndedLease(
-    { mount, key }: DueJob,
-    now: TimeMs,
-  ): { readonly lease: Lease | undefined; readonly leaseUnchanged: TransactionExpectation } {
+  #readEndedLease(due: DueJob, now: TimeMs): LeaseJob {
+    const { mount, key } = due;
     const state = this.#host.state(mount);
     const lease = readLease(state, key.slice(leasePrefix.length));
+    const isValid = lease !== undefined && !lease.isRevoking && lease.expiresMs > now;
     return {
-      lease: lease !== undefined && (lease.isRevoking || lease.expiresMs <= now) ? lease : undefined,
+      lease: isValid ? undefined : lease,
       leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },
+      completion: [
+        buildDoneFact(this.#host, due),
+        ...(isValid ? buildScheduleFacts(this.#host, due, lease.expiresMs) : []),
+      ],
     };
   }
 
@@ -252,7 +267,7 @@ export class ScheduledJobWorker {
   }
 
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
-    const context = this.#createJobContext(now);
+    const context = { ...this.#createJobContext(now), recorder: new JobRecorder(this.#host, due) };
     try {
       await (isLeaseMount(due.mount) ? this.#endLease(due, context) : this.#runTimer(due, context));
       this.#doneCount++;
@@ -264,7 +279,7 @@ export class ScheduledJobWorker {
         this.#log.debug('scheduled-job-deferred', { mount: due.mount, error: error.message });
       else this.#onFault(error);
       if (!isLeaseMount(due.mount)) return;
-      await this.#deferRevocation(due, now, error).catch((cause: unknown) => {
+      await this.#deferRevocation(due, context, error).catch((cause: unknown) => {
         // Ignore expected errors such as a lost quorum. The retry delay is then not stored, so the next scan runs the
         // job again.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);
@@ -272,12 +287,11 @@ export class ScheduledJobWorker {
     }
   }
 
-  async #endLease(due: DueJob, context: JobContext): Promise<void> {
+  async #endLease(due: DueJob, context: LeaseRun): Promise<void> {
     const host = this.#host;
     const { mount } = due;
-    const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
-    if (lease === undefined)
-      return void (await host.recordFacts({ facts: [buildDoneFact(this.#host, due)], expects: [] }, context.deadline));
+    const { lease, leaseUnchanged, completion } = this.#readEndedLease(due, context.now);
+    if (lease === undefined) return void (await this.#recordIf(leaseUnchanged, completion, context));
     if (!mayEndLease(host, lease)) return;
     const isExternal =
       findMountedEngine(host.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
@@ -285,7 +299,7 @@ export class ScheduledJobWorker {
     const endingFact = { mount, factVersion: host.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
     const reportRemoval = this.#prepareRemovalReport(lease, due);
-    const facts = [buildDoneFact(this.#host, due), ...(await revokeCredential(host, { lease, ...context })).facts];
+    const facts = [...completion, ...(await revokeCredential(host, { lease, ...context })).facts];
     if (isExternal) await host.recordFacts({ facts, expects: [] }, context.deadline);
     else if (!(await this.#recordIf(leaseUnchanged, facts, context))) return;
     reportRemoval();
@@ -298,10 +312,10 @@ export class ScheduledJobWorker {
   async #recordIf(
     expect: TransactionExpectation,
     facts: readonly FactRecord[],
-    { deadline }: JobContext,
+    { deadline, recorder }: LeaseRun,
   ): Promise<boolean> {
     try {
-      await this.#host.recordFacts({ facts, expects: [expect] }, deadline);
+      await recorder.recordFacts({ facts, expects: [expect] }, deadline);
       return true;
     } catch (error) {
       if (error instanceof LockstepError && error.code === 'contended') return false;
@@ -326,12 +340,11 @@ export class ScheduledJobWorker {
     if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
   }
 
-  async #deferRevocation(due: DueJob, now: TimeMs, error: unknown): Promise<void> {
+  async #deferRevocation(due: DueJob, { now, recorder }: LeaseRun, error: unknown): Promise<void> {
     const host = this.#host;
     const failures = addFailure(readFailures(host, due, now), error, now);
     const stuck = buildStuckLeaseEventFacts(host, due.mount, due.key.slice(leasePrefix.length), failures.attempts);
-    const facts = [buildHostFact(host, { type: 'jobDeferred', ...failures }), ...stuck];
-    await host.recordFacts({ facts, expects: [], decidedMs: now }, performance.now() + jobDeadlineMs);
+    await recorder.defer(failures, now, stuck);
   }
 }
 

@@ -16,8 +16,9 @@ import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { findScope, listRateQuotas } from '../../request/scope.ts';
 import { isCausedByStandby, requireCaReplicated, requireStandby } from '../../request/standby/await-standby.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import { addFailure, buildDoneFact, buildHostFact, readFailures } from './job-facts.ts';
+import { addFailure, buildDoneFact, buildHostFact, readFailures, buildScheduleFacts } from './job-facts.ts';
 import { type TimerDelay, TimerQuotas } from './timer-quotas.ts';
+import { JobRecorder } from './job-recorder.ts';
 
 export interface JobContext {
   readonly now: TimeMs;
@@ -31,6 +32,7 @@ interface TimerRun extends JobContext {
   readonly engine: Engine;
   /** Read before the run, because a job's first transaction deletes the record, and its effect can fail afterwards. */
   readonly failures: JobDeferred;
+  readonly recorder: JobRecorder;
   /** Size of the facts that the handler returned. */
   bytes: number;
 }
@@ -62,27 +64,33 @@ export class TimerRunner {
     const handle = mount?.engine.due;
     if (mount === undefined || handle === undefined || mount.leftMs !== undefined)
       return await this.#record(context, [buildDoneFact(host, due)]);
-    const run = { ...context, ...mount, due, failures: readFailures(host, due, context.now), bytes: 0 };
+    const recorder = new JobRecorder(host, due);
+    const run = { ...context, ...mount, due, recorder, failures: readFailures(host, due, context.now), bytes: 0 };
     const condition = parseStandbyCheckKey(due.key);
     if (condition !== undefined) return await this.#checkStandby(run, condition);
     if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return undefined;
+    let needsCompletion: boolean;
     try {
-      await this.#callEngine(run, handle);
+      needsCompletion = await this.#callEngine(run, handle);
     } catch (error) {
       if (!this.#closing.aborted) await this.#deferFailed(run, error);
       if (isCausedByStandby(error)) return undefined;
       throw error;
     }
+    if (needsCompletion) await this.#record(run, [buildDoneFact(host, due)]);
     return await this.#delayNextRun(run);
   }
 
-  async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>): Promise<void> {
+  /** Runs the handler and its effect. Returns true if the job's completion is not recorded yet. */
+  async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>): Promise<boolean> {
     const host = this.#host;
     const { factVersion } = host;
     const { due, view, deadline } = run;
     const reads = new ReadSet();
     const call = host.trackReads(reads, () => host.createInternalCall(view, run.now, run.signal));
     const decision = await host.trackReadsAsync(reads, () => handle(call, due.key));
+    const rule = findTimerRule(run.engine.timers, due.key);
+    const dueMs = rule?.findDueMs?.(host.state(view.id), due.key.slice(rule.prefix.length)) ?? 0;
     const expects = reads.takeForDecision(view.id, decision, true);
     const facts = [
       ...(decision.facts ?? []).map((fact): FactRecord => ({ mount: view.id, factVersion, fact })),
@@ -90,26 +98,23 @@ export class TimerRunner {
       ...(decision.parentFacts ?? []),
     ];
     run.bytes = facts.reduce((sum, { fact }) => sum + fact.length, 0);
-    if (decision.hasKeyFact === true && findTimerRule(run.engine.timers, due.key)?.class === 'ca-rotation')
+    if (decision.hasKeyFact === true && rule?.class === 'ca-rotation')
       facts.push(...this.#scheduleStandbyCheck(run, 'ca-not-replicated'));
     // Without facts, nothing sets a new timer before the effect. The job must then stay scheduled until the effect succeeds.
     const staysScheduled = facts.length === 0 && decision.effect !== undefined;
+    const cause = run.failures.cause || 'the previous attempt was interrupted';
     const first = staysScheduled
-      ? this.#buildDeferral({
-          ...run.failures,
-          atMs: due.atMs,
-          cause: run.failures.cause || 'the previous attempt was interrupted',
-        })
+      ? buildHostFact(host, { type: 'jobDeferred', ...run.failures, atMs: due.atMs, cause })
       : buildDoneFact(host, due);
-    try {
-      await host.recordFacts({ facts: [first, ...facts], expects, decidedMs: run.now }, deadline);
-    } catch (error) {
-      // The conflicting write set a new time. A deferral would replace it, and run the timer before it is due.
-      if (error instanceof LockstepError && error.code === 'contended' && this.#getRunTime(due) !== due.atMs) return;
-      throw error;
-    }
-    await runEffectSteps(host, { call, reads, decision, deadline });
-    if (staysScheduled) await this.#record(run, [buildDoneFact(host, due)]);
+    // A handler that runs early finds nothing to do, and sets no timer.
+    const isEarly = facts.length === 0 && !staysScheduled && dueMs > run.now;
+    if (isEarly) facts.push(...buildScheduleFacts(host, due, dueMs));
+    const { recordFacts, timerUnchanged } = run.recorder;
+    const all = staysScheduled || isEarly ? [...expects, timerUnchanged] : expects;
+    await recordFacts({ facts: [first, ...facts], expects: all, decidedMs: run.now }, deadline);
+    const writer = { recordFacts, trackReadsAsync: host.trackReadsAsync.bind(host) };
+    await runEffectSteps(writer, { call, reads, decision, deadline });
+    return staysScheduled;
   }
 
   /** Charges a timer that recurs, and returns the time of its next run. The request that set any other timer has been charged. */
@@ -121,7 +126,8 @@ export class TimerRunner {
     const { untilMs, cause } = delay;
     if (run.failures.cause !== cause)
       this.#log.warn('scheduled-job-throttled', { mount: this.#getPath(run), reason: cause });
-    await this.#record(run, [this.#buildDeferral({ ...run.failures, atMs: untilMs, attempts: 0, cause })]);
+    // The quota applies to `nextMs`, even if a request has set it.
+    await new JobRecorder(this.#host, run.due).defer({ ...run.failures, atMs: untilMs, attempts: 0, cause }, run.now);
     return untilMs;
   }
 
@@ -131,7 +137,7 @@ export class TimerRunner {
     const check = { mount: run.view.id, key: getStandbyCheckKey('awaiting-standby') };
     const needsCheck = isCausedByStandby(error) && this.#getRunTime(check) === undefined;
     const checks = needsCheck ? this.#scheduleStandbyCheck(run, 'awaiting-standby') : [];
-    await this.#record(run, [this.#buildDeferral({ ...failures, atMs }), ...checks]);
+    await run.recorder.defer({ ...failures, atMs }, run.now, checks);
   }
 
   #charge({ due, view, engine, bytes, now }: TimerRun): TimerDelay | undefined {
@@ -147,9 +153,7 @@ export class TimerRunner {
   }
 
   #scheduleStandbyCheck({ view, now }: TimerRun, condition: StandbyCondition): readonly FactRecord[] {
-    const check = { mount: view.id, key: getStandbyCheckKey(condition), atMs: now };
-    // Regions need the same version.
-    return this.#host.factVersion < 6 ? [] : [buildHostFact(this.#host, { type: 'jobScheduled', ...check })];
+    return buildScheduleFacts(this.#host, { mount: view.id, key: getStandbyCheckKey(condition) }, now);
   }
 
   async #checkStandby(run: TimerRun, condition: StandbyCondition): Promise<undefined> {
@@ -161,7 +165,8 @@ export class TimerRunner {
       const fields = { mount: this.#getPath(run), reason: error.message };
       if (condition === 'awaiting-standby') this.#log.warn('rotation-awaiting-standby', fields);
       else this.#log.warn('ca-not-replicated', fields);
-      return await this.#record(run, [this.#buildDeferral(addFailure(run.failures, error, run.now))]);
+      await run.recorder.defer(addFailure(run.failures, error, run.now), run.now);
+      return undefined;
     }
     return await this.#record(run, [buildDoneFact(host, run.due)]);
   }
@@ -172,10 +177,6 @@ export class TimerRunner {
 
   #getPath({ view }: TimerRun): string {
     return (findScope(this.#host, view.namespace)?.path ?? '') + view.path;
-  }
-
-  #buildDeferral(deferral: JobDeferred): FactRecord {
-    return buildHostFact(this.#host, { type: 'jobDeferred', ...deferral });
   }
 
   /** Uses a new deadline, because the job may have failed at its own. */

@@ -18,6 +18,11 @@ export interface RewindContext {
   readonly log: Logger;
 }
 
+export const timeCorrectionFields = refuseNulls({
+  key: breakGlassFields.key,
+  dry_run: booleanField({ description: 'Only compare the cluster time with the clocks', default: false }),
+});
+
 /** The route takes no time, so access to one node's machine cannot set a time that the other voters contradict. */
 export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<RewindContext>()({
   operation: 'write',
@@ -25,10 +30,7 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
   summary: "Set the cluster time back to the voters' clocks, with access to a node's data directory",
   access: 'break-glass',
   isPriority: true,
-  fields: refuseNulls({
-    key: breakGlassFields.key,
-    dry_run: booleanField({ description: 'Only compare the cluster time with the clocks', default: false }),
-  }),
+  fields: timeCorrectionFields,
   handle: async (node, { dry_run: isDryRun }, { request }): Promise<Reply> => {
     const survey = await node.surveyClocks(request.signal);
     const byMs = isDryRun ? planRewindMs(node.host, survey) : await rewindClusterTime(node, survey);

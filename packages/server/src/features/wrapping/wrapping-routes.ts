@@ -7,6 +7,7 @@ import { bodyField, textField, withExactNumbers } from '@lockstep/contract/field
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { TokenVerifier } from '../../request/host-interfaces.ts';
 import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
 import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';
@@ -114,6 +115,7 @@ function requireWrapping(host: TokenVerifier, call: Call, tokenText: string): Wr
       ? call.presentedToken && findValidToken(host, call.presentedToken, call.now)
       : findValidTokenInField(host, tokenText, call.now);
   if (found?.numUses !== 1) throw createInvalidWrappingTokenError();
+  requireExpiryOutsideStep(call, found.expiresMs);
   // As in OpenBao, the token's holder may use it from any namespace.
   const scope = readScope(host, getTokenNamespace(found));
   const stored = host.state(scope.mounts.cubbyhole).get(cubbyholePrefix(found.id) + wrappedResponsePath);

@@ -1,11 +1,10 @@
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import type { AuditLineType } from '@lockstep/audit/trail';
-import type { TimeMs } from '@lockstep/contract/ids';
 import type { Member } from '@lockstep/core/raft/types';
 import type { MessagePort } from 'node:worker_threads';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { DeadlineTracker } from '../../apply/wait.ts';
-import { createReadTimeoutError, type ReplicatedLog } from '../../request/replicated-log.ts';
+import { createReadTimeoutError, type ReplicatedLog, type ReadTime } from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import {
   type EngineTaskCall,
@@ -29,7 +28,7 @@ export class MainThreadClient implements ReplicatedLog {
   /** The formats that the audit devices have needed so far. */
   readonly #lineFormats = new Map<number, AuditLineFormat>();
   /** The read confirmation that has not been sent yet. Every read that starts before it is sent may share it. */
-  #unsentRead: Promise<TimeMs> | undefined;
+  #unsentRead: Promise<ReadTime> | undefined;
   #lastTaskId = 0;
 
   constructor(port: MessagePort, { mainClockOriginMs }: WorkerSettings) {
@@ -55,9 +54,9 @@ export class MainThreadClient implements ReplicatedLog {
     return this.status.members;
   }
 
-  confirmRead(deadline: number): Promise<TimeMs> {
+  confirmRead(deadline: number): Promise<ReadTime> {
     const confirmed = (this.#unsentRead ??= this.channel.call('confirmRead', undefined));
-    return this.waits.until<TimeMs>(
+    return this.waits.until<ReadTime>(
       deadline,
       (resolve, reject) => void confirmed.then(resolve, reject),
       (_, reject) => reject(createReadTimeoutError()),

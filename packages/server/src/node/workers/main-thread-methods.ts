@@ -20,7 +20,6 @@ import {
 import { encodeOutcome } from './relay-codec.ts';
 import { toBuffer, toCloneableBytes } from './thread-channel.ts';
 import { createMountChangedError } from './worker-routes.ts';
-import { TimeMs } from '@lockstep/contract/ids';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 
 /** The parts of a node that exist once, and that request workers reach through the main thread. */
@@ -46,7 +45,7 @@ export function createMainThreadMethods(
       const now = await host.confirmRead(performance.now() + requestDeadlineMsMax);
       requireNodeCanServeReads(node);
       // The worker's host converts the log time with its own state.
-      return TimeMs(now + host.time.offsetMs);
+      return { timeMs: now + host.time.offsetMs, stepMs: host.getRequestTime(now).clockStepMs };
     },
     record: async ({ transaction, deadline, allowedWhenDiskFull }) => {
       if (performance.now() > deadline)

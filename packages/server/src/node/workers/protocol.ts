@@ -19,6 +19,7 @@ import type { CompletedRequest } from '../node.ts';
 import type { EncodedOutcome, EncodedRequest, EncodedResponse } from './relay-codec.ts';
 import type { ExternalSignRequest } from '../../request/host-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
+import type { ReadTime } from '../../request/replicated-log.ts';
 
 /** The `workerData` of a request worker. */
 export interface WorkerSettings {
@@ -65,7 +66,7 @@ export interface WorkerMethods {
 /** The methods that the main thread serves. The worker chooses each `id`. */
 export interface MainThreadMethods extends RelayMethods {
   /** Confirms all reads that started before the call. The worker has every write that they need when it returns. */
-  readonly confirmRead: (nothing: undefined) => Promise<TimeMs>;
+  readonly confirmRead: (nothing: undefined) => Promise<ReadTime>;
   readonly record: (write: {
     readonly transaction: Uint8Array;
     readonly deadline: number;

@@ -17,6 +17,7 @@ import { getMountType } from '@lockstep/engine-system/mount-plugin';
 import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { appendIdentityLinks } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { deferLoginChanges, type MethodCompletion, removeOutdatedPendingLogins } from './deferred-login.ts';
@@ -128,6 +129,8 @@ function checkPasscodes(
 ): MfaOutcome {
   const mount = getCallScope(call).mounts.identity;
   const secrets = readMfaSecrets(host.state(mount), entityId);
+  // The refusal counts as no attempt, so it must not depend on the passcode.
+  for (const { periodSeconds } of secrets) requireSameAcrossStep(call, (ms) => Math.floor(ms / 1_000 / periodSeconds));
   const rollbackMs = Math.max(host.rollback.timeMs, host.time.rewinds.at(-1)?.toMs ?? 0);
   const { facts, failure } = checkMfaPasscodes(constraints, {
     passcodes,

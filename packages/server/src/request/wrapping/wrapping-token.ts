@@ -16,6 +16,7 @@ import { withLinks } from '@lockstep/auth/token/links';
 import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
 import { appendLinks, linksPerCredentialMax, provenanceFactVersion } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
@@ -57,6 +58,7 @@ export function buildWrappingToken(
       `a wrapped response of a public path has at most ${publicWrappingBytesMax} bytes; omit X-Vault-Wrap-TTL`,
     );
   const ttlSeconds = isPublic ? Math.min(requestedSeconds, publicWrappingTtlSecondsMax) : requestedSeconds;
+  requireTtlOutsideStep(host.getRequestTime(now), ttlSeconds);
   const scope = isPublic ? rootScope : admitted.scope;
   const namespace = encodeNamespaceId(scope.id);
   const token = generateToken(random);
@@ -140,7 +142,9 @@ export function isPublicReply({ route, token }: AdmittedRequest, { auth }: Reply
  * handler runs, because a later refusal would lose the result of a write.
  */
 export function requireWrappable(host: StateReader, request: ApiRequest, admitted: AdmittedRequest): void {
-  if (parseWrapTtl(request) === undefined) return;
+  const ttlSeconds = parseWrapTtl(request);
+  if (ttlSeconds === undefined) return;
+  requireTtlOutsideStep(admitted.call, ttlSeconds);
   if (isPublicReply(admitted, {}) && !isLoginRoute(admitted)) findFreePublicWrappingSlot(host, admitted);
   else requireRoomForWrapping(host, admitted.scope);
 }

@@ -5,6 +5,7 @@ import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { isClockStepError } from '@lockstep/contract/clock-step';
 import type { AdmittedRequest, RequestContext } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import { findNodeRoute } from '../../node-route.ts';
@@ -67,7 +68,7 @@ function admit(
   { now, deadline, reads }: Admission,
 ): AdmittedRequest {
   const { scope } = request;
-  const authenticated = authenticateRequest(host, request, scope, now);
+  const authenticated = authenticateCaller(host, request, resolution, now);
   const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
   const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
@@ -112,6 +113,25 @@ function admit(
     capability: anyOf[0],
     storedPath,
   };
+}
+
+/** The public routes that would deny a request without a token. */
+const callerPaths = /^sys\/(?:internal\/ui|console|wrapping)\//;
+
+/** Ignores a token that expires within a clock step if the route needs none. Clients send their old token with a login. */
+function authenticateCaller(
+  host: Authorizer,
+  request: ScopedRequest,
+  resolution: Resolution,
+  now: TimeMs,
+): Principal | undefined {
+  try {
+    return authenticateRequest(host, request, request.scope, now);
+  } catch (error) {
+    const isPublic = resolution.kind === 'route' && resolution.route.isPublic && !callerPaths.test(request.path);
+    if (isClockStepError(error) && (isPublic || isConsoleLogout(request))) return undefined;
+    throw error;
+  }
 }
 
 function createRequestCall(

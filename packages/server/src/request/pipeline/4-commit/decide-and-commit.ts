@@ -151,7 +151,8 @@ async function refuseGrant(
   if (decision.login === undefined) throw error;
   const { restoredIndex, route, call } = admitted;
   // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
-  const isRepeated = error.code === 'rate-limited' || error.field === 'idempotency-key';
+  const isRepeated =
+    error.code === 'rate-limited' || error.subcode === 'clock-step' || error.field === 'idempotency-key';
   const spent = isRepeated ? [] : (decision.facts ?? []);
   const facts = [
     ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),

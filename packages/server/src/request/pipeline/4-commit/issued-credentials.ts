@@ -20,6 +20,7 @@ import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { isClockStepError, requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../api-request.ts';
@@ -62,9 +63,19 @@ interface DecidedRequest {
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
 export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest): IssuedCredentialFacts {
-  const { reads } = options.admitted;
-  const grants = host.trackReads(reads, () => issueCredentials(host, options));
-  return grants === noGrants ? grants : { ...grants, expects: reads.take(grants.expects) };
+  const { reads, call } = options.admitted;
+  const { reply } = options.decision;
+  try {
+    const grants = host.trackReads(reads, () => issueCredentials(host, options));
+    const auth = grants.login?.auth ?? (typeof reply === 'function' ? undefined : reply.auth);
+    requireTtlOutsideStep(call, auth?.leaseDurationSeconds ?? 0);
+    requireExpiryOutsideStep(call, grants.lease?.expiresMs ?? 0);
+    return grants === noGrants ? grants : { ...grants, expects: reads.take(grants.expects) };
+  } catch (error) {
+    // This error shows that a login's password is correct, so it must pass the lockout like any other refusal.
+    if (isClockStepError(error)) return { ...noGrants, refusal: error };
+    throw error;
+  }
 }
 
 function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {

@@ -49,7 +49,7 @@ export async function runEffects(
  * depends only on the keys that it reads itself. Returns the last reply.
  */
 export async function runEffectSteps(
-  host: LogWriter,
+  host: Pick<LogWriter, 'recordFacts' | 'trackReadsAsync'>,
   context: {
     readonly call: Call;
     readonly reads: ReadSet;
