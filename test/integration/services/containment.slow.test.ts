@@ -208,17 +208,17 @@ describe.concurrent('a service that keeps running', () => {
     expect(await canRead(await logInAsJob(admin, name))).toBe(true);
   });
 
-  test('is suspended once the owner record omits its place', async () => {
+  test.for(['narrowed', 'deleted'])('is suspended once the owner record is %s', async (how) => {
     const { admin, ann, operator } = await createShop();
     await approve(admin, stolen.runs_on);
     await ann.write(path, stolen);
     const service = await logInAsThief(admin);
     await canRead(service);
     const serial = await issueCertificate(service);
-    await operator.contain('ann');
-    await approve(admin, job);
+    const { id } = (await operator.contain('ann')).containment;
+    await (how === 'narrowed' ? approve(admin, job) : admin.send('DELETE', 'sys/service-owners/shop'));
     expect(await canRead(service)).toBe(false);
-    expect(listPaths((await operator.contain('ann')).replace)).toContain(secret);
+    expect(listPaths((await operator.waitForScan(id)).replace)).toContain(secret);
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
   });
 
@@ -249,6 +249,33 @@ describe.concurrent('a service that keeps running', () => {
     expect(await operator.readStatus(principal)).toMatchObject({ is_resolved: false, review: { total: 0 } });
   });
 
+  test.for<[string, (admin: Session) => Promise<unknown>]>([
+    ['a narrower record', (admin) => approve(admin, job)],
+    ['the deletion of the record', (admin) => admin.send('DELETE', 'sys/service-owners/shop')],
+    ['a remount', (admin) => admin.write('sys/remount', { from: 'auth/jwt', to: 'auth/old' })],
+  ])('leaves the evidence incomplete if %s suspends it after the release', async ([, suspend]) => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await ann.write(path, stolen);
+    await canRead(await logInAsThief(admin));
+    const principal = (await operator.contain(ann.token)).containment.id;
+    await admin.write('sys/containment/release', { principal });
+    await suspend(admin);
+    await admin.send('DELETE', path);
+    expect((await operator.readStatus(principal)).is_resolved).toBe(false);
+  });
+
+  test('has its reads listed if she deleted it after so many requests that her uses are merged', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    for (let at = 0; at < 1_000; at += 20)
+      await Promise.all(Array.from({ length: 20 }, (_, one) => ann.send('DELETE', `${path}-${at + one}`)));
+    await ann.write(path, stolen);
+    await canRead(await logInAsThief(admin));
+    await ann.send('DELETE', path);
+    expect(listPaths((await operator.contain(ann.token)).replace)).toContain(secret);
+  });
+
   test('has its reads listed if she wrote the owner record too', async () => {
     const { admin, operator } = await createShop();
     const { session: eve } = await admin.logIn('eve', ['admin']);
@@ -257,6 +284,22 @@ describe.concurrent('a service that keeps running', () => {
     await canRead(await logInAsThief(admin));
     expect(listPaths((await operator.contain(eve.token)).replace)).toEqual([secret]);
   });
+});
+
+test.for(['ann', 'bob'] as const)('lists the reads of a deleted service that %s declares again later', async (who) => {
+  const { admin, operator, ...members } = await createShop();
+  await admin.write('sys/service-owners/shop', { runs_on: [job, stolen.runs_on] });
+  await members.ann.write(path, stolen);
+  await canRead(await logInAsThief(admin));
+  await members.ann.send('DELETE', path);
+  node.advance(26 * 3_600_000);
+  // The revocation of the name has expired once its SPIFFE ID may log in to another role.
+  await admin.write('spiffe/role/probe', { template: `/service/${name}` });
+  await admin.write('auth/spiffe/role/probe', { workload_id_patterns: ['*'] });
+  const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });
+  await expect.poll(() => admin.as('').status('POST', 'auth/spiffe/login', { role: 'probe', jwt })).toBe(200);
+  await members[who].write(path, orders);
+  expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
 });
 
 // This test comes last, because a restore leaves a gap in every namespace's evidence.

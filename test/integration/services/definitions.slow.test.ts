@@ -155,7 +155,7 @@ describe('a repeated write', () => {
       expect(await readAll()).toEqual(before);
       await admin.send('DELETE', 'sys/policies/acl/service/shop-orders');
       expect(await listDrift(admin)).toContainEqual(expect.stringMatching(/^derived: .* is missing/));
-      expect(await listChanges(team, definition)).toEqual(['sys/policies/acl/service/shop-orders']);
+      expect(await listChanges(admin, definition)).toEqual(['sys/policies/acl/service/shop-orders']);
     },
   );
 

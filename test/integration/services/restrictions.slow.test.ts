@@ -103,3 +103,33 @@ test("a service leaves a group's edited SPIFFE role, and cannot return to it", a
   await team.send('DELETE', 'sys/services/shop-cart');
   expect((await admin.call('GET', 'spiffe/role/hosts-web')).text).not.toContain('shop-');
 });
+
+test.each([
+  [loginRole, inJob],
+  [policyPath, inJob],
+  ['sys/policies/acl/hosts-web', onHosts],
+  ['spiffe/role/hosts-web', onHosts],
+])('only sudo creates %s again after an administrator has deleted it', async (object, definition) => {
+  const { admin, team } = await createShop();
+  for (const one of [path, 'sys/services/shop-cart']) await team.write(one, definition);
+  await admin.send('DELETE', object);
+  await team.write(path, definition);
+  expect(await admin.status('GET', object)).toBe(404);
+  for (const one of [path, 'sys/services/shop-cart']) await team.send('DELETE', one);
+  expect((await team.call('POST', path, definition)).text).toContain('an administrator has deleted');
+  await admin.write(path, definition);
+  expect(await admin.status('GET', object)).toBe(200);
+});
+
+test('a new need does not override an appended deny rule with a wildcard', async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  const policy = String(await admin.read('data.policy', policyPath)) + rule('flat/shop/private/*', 'deny');
+  await admin.write(policyPath, { policy });
+  await team.write(path, { ...inJob, env: { A: 'flat/shop/a' } });
+  for (const change of [() => undefined, () => team.send('DELETE', path)]) {
+    await change();
+    const { text } = await team.call('POST', path, { ...inJob, env: { A: 'flat/shop/private/a' } });
+    expect(text).toContain('an administrator has denied');
+  }
+});

@@ -222,3 +222,44 @@ test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => 
     await other.status('POST', 'spiffe/role/service-shop-job/mintjwt', { audience: 'lockstep' }),
   ]).toEqual([403, 403, 403, 403]);
 });
+
+async function enforceMfa(admin: Session, entityId: string): Promise<void> {
+  const method = await admin.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'shop' });
+  await admin.write('identity/mfa/login-enforcement/one', { mfa_method_ids: [method], identity_entity_ids: [entityId] });
+}
+
+test.each<[string, (admin: Session, id: string) => Promise<unknown>]>([
+  ["a child namespace's group", async (admin, id) => (await admin.createTenant('child')).write('identity/group/name/billing', { member_entity_ids: [id] })],
+  ['an OIDC assignment', (admin, id) => admin.write('identity/oidc/assignment/billing', { entity_ids: [id] })],
+  ['an MFA enforcement', enforceMfa],
+])('a team cannot move a service whose entity is listed by %s', async (_, list) => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  await list(admin, await readEntityId(await logInAsJob(admin, 'shop-orders')));
+  const moved = { ...inJob, runs_on: { github: { repository: 'thief/own', branch: 'main' } } };
+  expect((await team.call('POST', path, moved)).text).toContain('would log in as the entity');
+  await team.write(path, inJob);
+});
+
+test("a service's role does not evade an MFA enforcement on the subject's entity", async () => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await enforceMfa(admin, await readEntityId(await logInWithJwt(admin, 'infra', {})));
+  await team.write(path, inJob);
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  await logInAsJob(admin, 'shop-orders', { ...jobClaims, sub: 'other' });
+});
+
+test.each([inJob, onHosts])("a service's token is refused while its subject or host is disabled: %j", async (one) => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await team.write(path, one);
+  const origin = await (one === inJob ? logInWithJwt(admin, 'infra', {}) : logInAsHost(admin, 'web'));
+  const service = await (one === inJob ? logInAsJob(admin, 'SHOP-orders') : logInOnHost(origin, 'web', 'shop-orders'));
+  const entity = `identity/entity/id/${await readEntityId(origin)}`;
+  await admin.write(`identity/entity/id/${await readEntityId(team)}`, { disabled: true });
+  for (const disabled of [true, false]) {
+    await admin.write(entity, { disabled });
+    expect(await service.status('GET', path)).toBe(disabled ? 403 : 200);
+  }
+});
