@@ -286,21 +286,24 @@ describe.concurrent('a service that keeps running', () => {
   });
 });
 
-test.for(['ann', 'bob'] as const)('lists the reads of a deleted service that %s declares again later', async (who) => {
-  const { admin, operator, ...members } = await createShop();
-  await admin.write('sys/service-owners/shop', { runs_on: [job, stolen.runs_on] });
-  await members.ann.write(path, stolen);
-  await canRead(await logInAsThief(admin));
-  await members.ann.send('DELETE', path);
-  node.advance(26 * 3_600_000);
-  // The revocation of the name has expired once its SPIFFE ID may log in to another role.
-  await admin.write('spiffe/role/probe', { template: `/service/${name}` });
-  await admin.write('auth/spiffe/role/probe', { workload_id_patterns: ['*'] });
-  const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });
-  await expect.poll(() => admin.as('').status('POST', 'auth/spiffe/login', { role: 'probe', jwt })).toBe(200);
-  await members[who].write(path, orders);
-  expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
-});
+test.for(['ann', 'bob'] as const)(
+  'lists the reads of a service that %s deleted a day before its successor',
+  async (who) => {
+    const { admin, operator, ...members } = await createShop();
+    await admin.write('sys/service-owners/shop', { runs_on: [job, stolen.runs_on] });
+    await members.ann.write(path, stolen);
+    await canRead(await logInAsThief(admin));
+    await members[who].send('DELETE', path);
+    node.advance(26 * 3_600_000);
+    // The revocation of the name has expired once its SPIFFE ID may log in to another role.
+    await admin.write('spiffe/role/probe', { template: `/service/${name}` });
+    await admin.write('auth/spiffe/role/probe', { workload_id_patterns: ['*'] });
+    const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });
+    await expect.poll(() => admin.as('').status('POST', 'auth/spiffe/login', { role: 'probe', jwt })).toBe(200);
+    await members.ann.write(path, orders);
+    expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
+  },
+);
 
 // This test comes last, because a restore leaves a gap in every namespace's evidence.
 test('a restore brings a deleted service on Kubernetes back as suspended', async () => {

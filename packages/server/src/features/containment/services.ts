@@ -9,6 +9,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../apply/services/records.ts';
+import type { UseCaller } from '../../apply/uses/facts.generated.ts';
 import { useResolutionMs } from '../../apply/uses/limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { findScope, getRoutingState, type Scope } from '../../request/scope.ts';
@@ -24,6 +25,10 @@ export class WrittenServices {
   readonly #names = new Map<NamespaceId, Set<string>>();
   /** The namespaces in which the principal wrote an owner record. */
   readonly #selfApproved = new Set<NamespaceId>();
+  /** The namespaces in which a merged use may stand for a write of any service. */
+  readonly #merged = new Set<NamespaceId>();
+  /** The namespace IDs and names of the services that the principal deleted. A record of such a name is a successor. */
+  readonly #deleted = new Set<string>();
 
   constructor(host: StateReader, containment: Containment) {
     this.#host = host;
@@ -42,12 +47,16 @@ export class WrittenServices {
     }
   }
 
-  addUse({ scope, path, capability, lastMs }: Use): void {
+  addUse({ scope, path, capability, lastMs, isMerged }: Use): void {
     const { sparedUntilMs, blockedMs } = this.#containment;
     const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#host.time.offsetMs);
-    if (!['create', 'update'].includes(capability) || latestMs <= sparedUntilMs) return;
-    if (path.startsWith(getOwnerRecordPath(''))) this.#selfApproved.add(scope.id);
+    if (latestMs <= sparedUntilMs) return;
     const name = /^sys\/services\/([^/]+)/.exec(path)?.[1];
+    if (name !== undefined && capability === 'delete') this.#deleted.add(`${scope.id}/${name}`);
+    if (!['create', 'update'].includes(capability)) return;
+    const covers = (folder: string): boolean => isMerged && folder.startsWith(path);
+    if (path.startsWith(getOwnerRecordPath('')) || covers(getOwnerRecordPath(''))) this.#selfApproved.add(scope.id);
+    if (covers(getServicePath(''))) this.#merged.add(scope.id);
     if (name !== undefined) this.#add(scope, name);
   }
 
@@ -59,15 +68,31 @@ export class WrittenServices {
    * @param skipped - The IDs of the callers whose uses are listed already.
    */
   async *scanUses(fromMs: number, skipped: ReadonlySet<string>): AsyncGenerator<Use> {
+    await this.#addMerged();
     for (const scope of [...this.#names.keys()].flatMap((id) => findScope(this.#host, id) ?? [])) {
       const exposed = await this.#selectExposed(scope, fromMs);
-      if (exposed.length === 0) continue;
-      const policies = new Set(exposed.map(({ name }) => getServicePolicyName(name)));
+      const names = new Set(exposed.map(({ name }) => name));
       for await (const caller of iterateCallers(this.#host, scope.id))
-        if (!skipped.has(caller.id) && caller.policies.some((policy) => policies.has(policy)))
-          yield* iterateUsesOfCaller(this.#host, caller);
+        if (!skipped.has(caller.id)) yield* this.#scanCaller(scope, caller, names);
       yield* this.#scanMints(scope, new Set(exposed.flatMap(({ group }) => group ?? [])));
     }
+  }
+
+  async #addMerged(): Promise<void> {
+    for (const id of this.#merged)
+      for await (const caller of iterateCallers(this.#host, id))
+        for (const name of listServiceNames(caller)) this.#add({ id }, name);
+  }
+
+  /** A use from before a service was created belongs to a deleted service of the same name. */
+  async *#scanCaller(scope: Scope, caller: UseCaller, exposed: ReadonlySet<string>): AsyncGenerator<Use> {
+    const names = listServiceNames(caller).filter((name) => this.#names.get(scope.id)?.has(name));
+    if (names.length === 0) return;
+    const state = getScanState(this.#host, scope.mounts.service);
+    const createdMs = Math.max(...names.map((name) => readServiceRecord(state, name)?.createdMs ?? 0));
+    const isExposed = names.some((name) => exposed.has(name));
+    for await (const use of iterateUsesOfCaller(this.#host, caller))
+      if (isExposed || use.lastMs + useResolutionMs < createdMs) yield use;
   }
 
   async *#scanMints(scope: Scope, groups: ReadonlySet<string>): AsyncGenerator<Use> {
@@ -86,7 +111,8 @@ export class WrittenServices {
   ): Promise<readonly { readonly name: string; readonly group?: string }[]> {
     const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
       const service = readServiceRecord(getScanState(this.#host, scope.mounts.service), name);
-      if (service === undefined || service.placeLinks.length === 0 || service.movedMs > Math.max(0, fromMs))
+      const isDeleted = service === undefined || this.#deleted.has(`${scope.id}/${name}`);
+      if (isDeleted || service.placeLinks.length === 0 || service.movedMs > Math.max(0, fromMs))
         return { name, group: '*' };
       if (!this.#isUnapproved(scope.id, service)) return [];
       const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
@@ -102,9 +128,14 @@ export class WrittenServices {
     return refusesLinks(this.#containment, links);
   }
 
-  #add({ id }: Scope, name: string): void {
+  #add({ id }: Pick<Scope, 'id'>, name: string): void {
     this.#names.set(id, (this.#names.get(id) ?? new Set<string>()).add(name));
   }
+}
+
+function listServiceNames({ policies }: UseCaller): readonly string[] {
+  const prefix = getServicePolicyName('');
+  return policies.flatMap((policy) => (policy.startsWith(prefix) ? policy.slice(prefix.length) : []));
 }
 
 /** Returns the fields of a service's item. Its revision names the containment. */

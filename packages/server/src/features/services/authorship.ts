@@ -1,15 +1,10 @@
 // Records who placed and changed a service. See "Services" in docs/design/containment.md.
-import { listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
-import { readContainment, readScan } from '@lockstep/auth/token/containment/records';
-import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call } from '@lockstep/contract/engine';
 import { serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
 import { appendLinks, handOverLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
 import { ServiceError } from '@lockstep/service/service-error';
-import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
@@ -17,9 +12,6 @@ import { isSuspended, listAuthorLinks } from '../../request/service-links.ts';
 import { fail, type Finding, warn } from './diagnosis/step.ts';
 
 export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'movedMs'>;
-
-const releasedProblem =
-  'A service that the principal placed was moved or deleted after the release, and its reads are not listed. Find them in the audit log.';
 
 /**
  * Returns the authorship after a write. Only a new place replaces the place's links, so applying a thief's definition again
@@ -76,28 +68,6 @@ export function checkAuthors(
   return isSuspended(host, call.namespace.id, service)
     ? fail('the service is suspended, because a contained principal chose its place', nextStep)
     : warn('a contained principal has changed the service', nextStep);
-}
-
-/**
- * Repeats the scans of the containments whose principal chose a place that the service now leaves. If an owner record has
- * spared the place, its reads are not listed yet. A released containment has no more scans, so its evidence becomes incomplete.
- */
-export function buildRescans(host: StateReader, call: Call, service: ServiceRecord): readonly ParentFact[] {
-  const tokens = host.state(clusterMounts.token);
-  const keys = new Set(listRefusingBlocks(tokens, service.placeLinks).map(({ key }) => key));
-  const facts = [...keys].flatMap((key): readonly TokenFact[] => {
-    const containment = readContainment(tokens, key);
-    if (containment === undefined) return [];
-    if (containment.release === undefined) return [{ ...containment, type: 'containmentStarted' }];
-    if (isSuspended(host, call.namespace.id, service)) return [];
-    const scan = readScan(tokens, key);
-    return [{ ...scan, type: 'containmentScanned', problems: [...new Set([...scan.problems, releasedProblem])] }];
-  });
-  return facts.map((fact) => ({
-    mount: clusterMounts.token,
-    factVersion: call.factVersion,
-    fact: tokenFacts.encode(fact),
-  }));
 }
 
 /** Keeps each principal's latest link. Neither a newer link nor an uncontained author displaces a contained one. */

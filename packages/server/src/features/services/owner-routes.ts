@@ -12,6 +12,7 @@ import type { ServiceFact } from '../../apply/services/facts.generated.ts';
 import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
+import { buildOwnerRescans } from './rescans.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const path = 'service-owners/:name';
@@ -46,9 +47,11 @@ export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Ro
       summary: 'Delete an owner record, which lifts its limits',
       fields: { name },
       needsSudo: true,
-      handle: (call, fields) => {
+      handle: async (call, fields) => {
         const record = readOwnerRecord(call.state, fields.name);
-        return { facts: record === undefined ? [] : [{ type: 'ownerDeleted', name: record.name }], reply: {} };
+        if (record === undefined) return { reply: {} };
+        const parentFacts = await buildOwnerRescans(host, call, record.name, undefined);
+        return { facts: [{ type: 'ownerDeleted', name: record.name }], parentFacts, reply: {} };
       },
     }),
     route({
@@ -74,11 +77,11 @@ export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Ro
   ];
 }
 
-function writeOwnerRecord(
+async function writeOwnerRecord(
   host: Pick<StateReader, 'state'>,
   call: Call,
   { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
-): Decision<ServiceFact> {
+): Promise<Decision<ServiceFact>> {
   requireFactVersion(call, serviceOwnerFactVersion, 'an owner record');
   if ('policies' in body)
     throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
@@ -87,5 +90,7 @@ function writeOwnerRecord(
   const placesJson = JSON.stringify(parseAllowedPlaces(places));
   const group = findGroupByName(host.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
-  return { facts: [{ type: 'ownerWritten', name: owner.toLowerCase(), groupId: group.id, placesJson }], reply: {} };
+  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson };
+  const parentFacts = await buildOwnerRescans(host, call, record.name, record);
+  return { facts: [{ type: 'ownerWritten', ...record }], parentFacts, reply: {} };
 }

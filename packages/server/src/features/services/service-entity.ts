@@ -1,14 +1,18 @@
 import { findAliasByName, listDirectGroups, readEntity } from '@lockstep/auth/identity/read-identity';
+import { findAssignment, listNames } from '@lockstep/auth/identity/provider/records';
 import type { Alias } from '@lockstep/auth/identity/facts.generated';
 import type { ServiceDefinition, ServiceDelivery } from '@lockstep/contract/service-reports';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { findMountByPath, readMountTable } from '@lockstep/engine-system/mount-table';
 import { serviceAliasPrefix } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { StateReader } from '../../request/host-interfaces.ts';
+import { readMfaConfigs } from '../../request/login/mfa-constraints.ts';
 import type { Scope } from '../../request/scope.ts';
+import { getScanState, scanScopes } from '../access/credentials.ts';
 import { isEntityContained } from '../access/holder.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -35,21 +39,37 @@ export function findServiceAlias(host: Reader, scope: Scope, service: PlacedServ
  *
  * @throws {ServiceError} `denied` if the entity of the service's name in any auth mount is edited or contained.
  */
-export function requireUneditedEntities(host: StateReader, scope: Scope, service: PlacedService): void {
+export async function requireUneditedEntities(host: StateReader, scope: Scope, service: PlacedService): Promise<void> {
   const state = host.state(scope.mounts.identity);
   const aliases = ignoreConflicts(state, 'a login may create an alias at any time, and an edit changes the entity');
   for (const { kind, accessor: mountAccessor } of readMountTable(host.state(scope.mounts.system)).mounts) {
     if (!['jwt', 'oidc', 'kubernetes', 'spiffe'].includes(kind)) continue;
     const name = getAliasName(service, kind === 'spiffe');
     const alias = findAliasByName(aliases, { mountAccessor, name, isGroupAlias: false });
-    if (alias === undefined || !(isEdited(state, alias) || isEntityContained(host, scope, alias.ownerId))) continue;
-    const rule = `would log in as the entity ${alias.ownerId}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
+    if (alias === undefined) continue;
+    const id = alias.ownerId;
+    if (!(isEdited(state, alias) || isEntityContained(host, scope, id) || (await isListed(host, scope, id)))) continue;
+    const rule = `would log in as the entity ${id}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
     throw new ServiceError(service.name, ['runs_on'], rule, 'denied');
   }
 }
 
 function getAliasName({ name, delivery }: PlacedService, isOnHosts: boolean): string {
   return isOnHosts ? (delivery.spiffe?.id ?? '') : serviceAliasPrefix + name;
+}
+
+/** Reports whether an OIDC assignment, an MFA enforcement or a group of a descendant namespace lists an entity. */
+async function isListed(host: StateReader, home: Scope, id: string): Promise<boolean> {
+  const own = getScanState(host, home.mounts.identity);
+  const isAssigned = (name: string): boolean => findAssignment(own, name)?.entityIds.includes(id) === true;
+  if ((await filterYielding(listNames(own, 'assignment'), isAssigned)).length > 0) return true;
+  if (
+    readMfaConfigs(host, home).some(({ enforcements }) => enforcements.some(({ entityIds }) => entityIds.includes(id)))
+  )
+    return true;
+  for await (const { mounts } of scanScopes(host, home))
+    if (listDirectGroups(getScanState(host, mounts.identity), id).length > 0) return true;
+  return false;
 }
 
 function isEdited(state: ReadableState, alias: Alias): boolean {

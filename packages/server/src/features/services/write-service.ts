@@ -24,7 +24,8 @@ import { NestedRequests } from './nested-requests.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
 import { isSuspended } from '../../request/service-links.ts';
-import { type Authorship, buildRescans, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
+import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
+import { buildRescans } from './rescans.ts';
 import { requireUneditedEntities } from './service-entity.ts';
 
 /**
@@ -53,7 +54,7 @@ export async function writeService(
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
   const expansion = await expandIfAllowed(requests, service);
-  const isTransfer = checkTransfer(requests, { ...service, ...expansion }, before);
+  const isTransfer = await checkTransfer(requests, { ...service, ...expansion }, before);
   const derived = await reconcileObjects(requests, expansion.objects, before?.derived ?? [], {
     refuse: ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
     isTransfer,
@@ -71,7 +72,7 @@ export async function writeService(
     data: formatService(host, requests.scope, toStoredService(record)),
     ...(finding && { warnings: [`${finding.message}; ${finding.next_step}`] }),
   };
-  const parentFacts = [...(hasMoved ? buildRescans(host, call, before) : []), ...(await requests.finish())];
+  const parentFacts = [...(hasMoved ? await buildRescans(host, call, before) : []), ...(await requests.finish())];
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
@@ -125,7 +126,7 @@ export async function deleteService(host: Host, call: Call, name: string): Promi
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
     facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: [...buildRescans(host, call, service), ...(await requests.finish())],
+    parentFacts: [...(await buildRescans(host, call, service)), ...(await requests.finish())],
     events: [buildEvent('delete', name)],
     reply: {},
   };
@@ -148,17 +149,17 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
 }
 
 /** Reports whether a write gives a service's name to a new owner, place or entity. Throws if the caller may not do that. */
-function checkTransfer(
+async function checkTransfer(
   { host, call, scope }: NestedRequests,
   service: ParsedService & ServiceExpansion,
   before: StoredService | undefined,
-): boolean {
+): Promise<boolean> {
   const { owner, runs_on: place } = service.definition;
   const isSame =
     before?.definition.owner === owner &&
     isDeepStrictEqual(before.definition.runs_on, place) &&
     before.loginMount === findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.id;
-  if (!isSame && call.caller?.hasSudo !== true) requireUneditedEntities(host, scope, service);
+  if (!isSame && call.caller?.hasSudo !== true) await requireUneditedEntities(host, scope, service);
   return !isSame;
 }
 

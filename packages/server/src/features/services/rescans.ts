@@ -1,0 +1,85 @@
+// A containment does not list the reads of a service within an owner record, so its scan is repeated when that approval ends.
+import { hasBlocksKey, isBlocked, listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readContainment, readScan } from '@lockstep/auth/token/containment/records';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import type { Call } from '@lockstep/contract/engine';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import type { ReadableState } from '@lockstep/contract/state';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { type OwnerRecord, ownerRecordCodec, type ServiceRecord } from '../../apply/services/facts.generated.ts';
+import { ownerByGroupPrefix, ownerPrefix, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { isWithinOwnerRecord } from '../../request/owner-records.ts';
+import { getCallScope } from '../../request/scope.ts';
+import { isSuspended } from '../../request/service-links.ts';
+import { getScanState } from '../access/credentials.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+const releasedProblem =
+  'A service that the principal placed was moved, deleted or suspended after the release, and its reads may not be listed. Find them in the audit log.';
+
+/** Repeats the scans of the containments whose principal chose a place that the service now leaves. */
+export async function buildRescans(host: Reader, call: Call, service: ServiceRecord): Promise<readonly ParentFact[]> {
+  // A record may have covered the place during the last scan, before a change of a mount or group.
+  const isListed =
+    isSuspended(host, call.namespace.id, service) &&
+    (await getScanState(host, call.mount.id).keys({ prefix: ownerPrefix, limit: 1 })).length === 0;
+  return buildFacts(host, call, service.placeLinks, { isListed });
+}
+
+/**
+ * Repeats the scans of the containments whose services are suspended by a change of an owner record.
+ *
+ * @param record - The new record, or undefined for a deletion.
+ */
+export async function buildOwnerRescans(
+  host: Reader,
+  call: Call,
+  name: string,
+  record: OwnerRecord | undefined,
+): Promise<readonly ParentFact[]> {
+  const [tokens, state] = [getScanState(host, clusterMounts.token), getScanState(host, call.mount.id)];
+  if (tokens.get(hasBlocksKey) === undefined) return [];
+  const changes = new Map<string, Uint8Array | undefined>([
+    [ownerPrefix + name, record && ownerRecordCodec.encode(record)],
+  ]);
+  if (record !== undefined) changes.set(ownerByGroupPrefix + record.groupId, Buffer.from(name));
+  const changed: ReadableState = { ...state, get: (key) => (changes.has(key) ? changes : state).get(key) };
+  const isCovered = (records: ReadableState, { definitionJson, loginMount }: ServiceRecord): boolean =>
+    isWithinOwnerRecord(
+      { state: (mount) => (mount === call.mount.id ? records : getScanState(host, mount)) },
+      getCallScope(call),
+      { definition: JSON.parse(definitionJson), loginMount },
+    );
+  const links: Link[] = [];
+  for await (const key of scanKeys(state, servicePrefix)) {
+    const service = readServiceRecord(state, key.slice(servicePrefix.length));
+    if (service === undefined || !isBlocked(tokens, () => service.placeLinks) || isCovered(changed, service)) continue;
+    // After a deletion, `buildRescans` may find no record, although this one covered the place during the last scan.
+    if (record === undefined || isCovered(state, service)) links.push(...service.placeLinks);
+  }
+  return buildFacts(host, call, links, { isListed: false });
+}
+
+/** A released containment has no more scans. Unless it has listed the reads, its evidence becomes incomplete. */
+function buildFacts(
+  host: Reader,
+  { factVersion }: Call,
+  links: readonly Link[],
+  { isListed }: { readonly isListed: boolean },
+): readonly ParentFact[] {
+  const tokens = host.state(clusterMounts.token);
+  const keys = new Set(listRefusingBlocks(tokens, links).map(({ key }) => key));
+  const facts = [...keys].flatMap((key): readonly TokenFact[] => {
+    const containment = readContainment(tokens, key);
+    if (containment === undefined) return [];
+    if (containment.release === undefined) return [{ ...containment, type: 'containmentStarted' }];
+    if (isListed) return [];
+    const scan = readScan(tokens, key);
+    return [{ ...scan, type: 'containmentScanned', problems: [...new Set([...scan.problems, releasedProblem])] }];
+  });
+  return facts.map((fact) => ({ mount: clusterMounts.token, factVersion, fact: tokenFacts.encode(fact) }));
+}
