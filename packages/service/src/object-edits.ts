@@ -2,17 +2,22 @@
 import { hash } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getObjectField, isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
-import { compilePolicy } from '@lockstep/policy/compile';
+import { buildAcl } from '@lockstep/policy/acl';
+import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
 import { type DerivedObject, getCompleteData, isEmpty, listDifferentFields } from './derived-object.ts';
+import { getServicePolicyName } from './names.ts';
 
 export interface ObjectEdits {
   /** The edits that can only reduce access. `policy` has only the appended text, and `bound_claims` the added claims. */
   readonly restrictions: JsonObject;
   /** The names of the other edited fields. They may widen access or reduce it. */
   readonly otherFields: readonly string[];
+  /** Set if an administrator has deleted the object. */
+  readonly isDeleted?: true;
 }
 
 export const noEdits: ObjectEdits = { restrictions: {}, otherFields: [] };
+export const deletion: ObjectEdits = { ...noEdits, isDeleted: true };
 
 /** Fields that restrict if they are set. */
 const conditions = new Set([
@@ -77,6 +82,27 @@ function onlyDenies(text: string): boolean {
     if (error instanceof LockstepError) return false;
     throw error;
   }
+}
+
+/**
+ * Returns a path that a service's policy would newly allow, although an appended `deny` rule matches it. An exact rule takes
+ * precedence over one with a wildcard.
+ */
+export function findOverriddenDenial(
+  { path, data }: DerivedObject,
+  restrictions: JsonObject,
+  stored: JsonObject | undefined,
+): string | undefined {
+  if (!path.startsWith(`sys/policies/acl/${getServicePolicyName('')}`) || !('policy' in restrictions)) return undefined;
+  const compile = ({ policy }: JsonObject = {}): readonly CompiledPolicy[] =>
+    typeof policy === 'string' ? [compilePolicy(policy)] : [];
+  const listPaths = (object: JsonObject | undefined): readonly string[] =>
+    compile(object).flatMap(({ rules }) => rules.map(({ pattern }) => pattern.text));
+  const known = new Set([...listPaths(stored), ...listPaths(restrictions)]);
+  const denials = buildAcl(compile(restrictions));
+  return listPaths(data).find(
+    (one) => !known.has(one) && !one.endsWith('/') && denials.findEffectiveRule(one) !== undefined,
+  );
 }
 
 function isStricter(name: string, value: Json | undefined, derived: Json | undefined): boolean {

@@ -225,11 +225,18 @@ test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => 
 
 async function enforceMfa(admin: Session, entityId: string): Promise<void> {
   const method = await admin.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'shop' });
-  await admin.write('identity/mfa/login-enforcement/one', { mfa_method_ids: [method], identity_entity_ids: [entityId] });
+  await admin.write('identity/mfa/login-enforcement/one', {
+    mfa_method_ids: [method],
+    identity_entity_ids: [entityId],
+  });
 }
 
 test.each<[string, (admin: Session, id: string) => Promise<unknown>]>([
-  ["a child namespace's group", async (admin, id) => (await admin.createTenant('child')).write('identity/group/name/billing', { member_entity_ids: [id] })],
+  [
+    "a child namespace's group",
+    async (admin, id) =>
+      (await admin.createTenant('child')).write('identity/group/name/billing', { member_entity_ids: [id] }),
+  ],
   ['an OIDC assignment', (admin, id) => admin.write('identity/oidc/assignment/billing', { entity_ids: [id] })],
   ['an MFA enforcement', enforceMfa],
 ])('a team cannot move a service whose entity is listed by %s', async (_, list) => {

@@ -38,7 +38,7 @@ import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Authorizer, StateReader, TokenVerifier } from './host-interfaces.ts';
 import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
-import { isRevokedWithService } from './service-tokens.ts';
+import { hasDisabledSubject, isRevokedWithService } from './service-tokens.ts';
 import { openSessionCookie } from './session-cookie.ts';
 import { hasSuspendedServiceLink } from './service-links.ts';
 
@@ -125,6 +125,7 @@ export function findValidToken(
   const isInvalid = (item: Token): boolean =>
     isAuthMethodDisabled(host, item) ||
     isRevokedWithService(host, item) ||
+    hasDisabledSubject(host, item) ||
     mayTokenUseCountBeRolledBack(item, rollbackMs) ||
     (item.namespace !== token.namespace && hasInvalidEntity(host, item));
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;

@@ -1,6 +1,7 @@
-// Refuses the credentials of a service that has been deleted or has moved.
+// Refuses the credentials of a service that has been deleted or has moved, or whose subject or host is disabled.
 // See docs/design/services.md.
-import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { deriveLoginPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import type { NamespaceId } from '@lockstep/contract/ids';
@@ -15,6 +16,16 @@ type Reader = Pick<StateReader, 'state'>;
 export function isRevokedWithService(host: Reader, token: Token): boolean {
   const revokedMs = findRevokedMs(host, getTokenNamespace(token), token.loginRole, token.policies);
   return revokedMs !== undefined && token.createdMs <= revokedMs;
+}
+
+/** Reports whether the entity of the job, service account or host that obtained a service's token is disabled. */
+export function hasDisabledSubject(host: Reader, token: Token): boolean {
+  if (findServiceName(token.loginRole, token.policies) === undefined) return false;
+  const state = host.state(getNamespaceMounts(getTokenNamespace(token)).identity);
+  return toLinkedEntities(token.links).some(
+    ({ entityId, isHandedOver }) =>
+      !isHandedOver && entityId !== token.entityId && readEntity(state, entityId)?.isDisabled === true,
+  );
 }
 
 /** Reports whether a login presents an SVID from before its service's revocation. An SVID's link to its ID has its time. */

@@ -4,7 +4,9 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type DerivedObject, getCompleteData, listEditedFields } from '@lockstep/service/derived-object';
 import {
+  deletion,
   findEdits,
+  findOverriddenDenial,
   formatBaseline,
   listForeignRestrictions,
   type ObjectEdits,
@@ -28,7 +30,7 @@ export interface ReconcileOptions {
 
 /**
  * Writes the objects that are missing or differ, and deletes those of `owned` that are no longer derived. Every write keeps
- * an administrator's restrictions, and only a caller with `sudo` undoes other edits.
+ * an administrator's restrictions, and only a caller with `sudo` undoes other edits or a deletion.
  *
  * @param owned - What the previous call returned.
  * @throws The result of `refuse`, if an object exists and is not in `owned`, if its mount refuses it, or if it must change
@@ -48,18 +50,14 @@ export async function reconcileObjects(
     if (stored !== undefined && old === undefined)
       throw refuse(object, `needs to create ${object.path}, which already exists; delete it, or choose another name`);
     const key = getEditsKey(requests, toReference(requests, object));
-    const { restrictions, otherFields } =
-      stored && old ? findStoredEdits(old, stored, object) : (deleted.get(key) ?? takeRetainedEdits(requests, key));
+    const edits = old ? findStoredEdits(old, stored, object) : (deleted.get(key) ?? takeRetainedEdits(requests, key));
     deleted.delete(key);
-    const lost = [...otherFields, ...listForeignRestrictions(object, restrictions)];
-    if (lost.length > 0 && requests.call.caller?.hasSudo !== true) {
+    const lost = requests.call.caller?.hasSudo === true ? undefined : describeLostEdits(object, edits, stored);
+    if (lost !== undefined) {
       if (!isTransfer && old?.copyJson === formatBaseline(object)) continue;
-      throw refuse(
-        object,
-        `needs to write ${object.path}, which an administrator has edited in ${lost.join(', ')}; only a request with sudo undoes that`,
-      );
+      throw refuse(object, `needs to write ${object.path}, ${lost}; only a request with sudo undoes that`);
     }
-    const restricted = restrictObject(object, restrictions);
+    const restricted = restrictObject(object, edits.restrictions);
     if (stored !== undefined && listEditedFields(restricted, stored).length === 0) continue;
     await requests.write(object.path, getCompleteData(restricted)).catch((error: unknown) => {
       const isRefusal = error instanceof LockstepError && ['invalid-input', 'failed-precondition'].includes(error.code);
@@ -68,6 +66,19 @@ export async function reconcileObjects(
   }
   for (const [key, edits] of deleted) retainEdits(requests, key, edits);
   return references;
+}
+
+/** Returns a clause about the edits that writing an object would undo, if there are any. */
+function describeLostEdits(
+  object: DerivedObject,
+  { restrictions, otherFields, isDeleted }: ObjectEdits,
+  stored: JsonObject | undefined,
+): string | undefined {
+  if (isDeleted) return 'which an administrator has deleted';
+  const fields = [...otherFields, ...listForeignRestrictions(object, restrictions)];
+  if (fields.length > 0) return `which an administrator has edited in ${fields.join(', ')}`;
+  const denied = findOverriddenDenial(object, restrictions, stored);
+  return denied && `in which an administrator has denied "${denied}"`;
 }
 
 /** Deletes the objects that still exist, wherever their mounts have moved, and retains their edits. */
@@ -84,9 +95,8 @@ async function removeObjects(
   for (const reference of references)
     for (const path of listDerivedPaths(requests.host, requests.scope, [reference])) {
       const stored = await requests.read(path);
-      if (stored === undefined) continue;
       deleted.set(getEditsKey(requests, reference), findStoredEdits(reference, stored));
-      await requests.delete(path);
+      if (stored !== undefined) await requests.delete(path);
     }
   return deleted;
 }
@@ -94,9 +104,10 @@ async function removeObjects(
 /** A reference of an older build has no baseline. Only restrictions can then be told from a change of the definition. */
 export function findStoredEdits(
   { copyJson }: DerivedReference,
-  stored: JsonObject,
+  stored: JsonObject | undefined,
   object?: DerivedObject,
 ): ObjectEdits {
+  if (stored === undefined) return deletion;
   if (copyJson !== '') return findEdits(copyJson, stored);
   return { ...findEdits(object === undefined ? '{}' : formatBaseline(object), stored), otherFields: [] };
 }

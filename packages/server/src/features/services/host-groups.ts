@@ -65,9 +65,14 @@ export async function removeHostedService(requests: NestedRequests, name: string
   const writable: DerivedObject[] = [];
   for (const object of owned) {
     const [old, stored] = [findOwned(requests, object, group.derived), await requests.read(object.path)];
-    if (old === undefined || stored === undefined || findStoredEdits(old, stored).otherFields.length === 0)
+    if (old === undefined || (stored !== undefined && findStoredEdits(old, stored).otherFields.length === 0))
       writable.push(object);
-    else if (object.kind === 'policy' || (await removeWorkload(requests, object.path, stored, service))) kept.push(old);
+    else if (
+      stored === undefined ||
+      object.kind === 'policy' ||
+      (await removeWorkload(requests, object.path, stored, service))
+    )
+      kept.push(old);
   }
   const changeable = group.derived.filter((reference) => !kept.includes(reference));
   const written = await reconcileObjects(requests, writable, changeable, {

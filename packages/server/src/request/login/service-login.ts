@@ -2,7 +2,7 @@
 import { formatMetadataAlias } from '@lockstep/auth/approle/alias-name';
 import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
-import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
+import { type Identity, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { appendIdentityLinks, deriveLoginPathPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
@@ -15,9 +15,11 @@ import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lo
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs, readServiceRecord } from '../../apply/services/records.ts';
+import { readIdentity } from '../authenticate.ts';
 import type { StateReader } from '../host-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 import { listServiceLinks, resolveServiceLinks } from '../service-links.ts';
+import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -107,6 +109,8 @@ function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: stri
     now,
     random,
   });
+  if (hasOwnEnforcement(host, call, subject.entityId))
+    refuse('an MFA enforcement applies to the entity of the job or service account');
   const links = appendIdentityLinks([], { mount, alias, entityId: subject.entityId }, timeMs);
   return {
     grant: {
@@ -117,6 +121,15 @@ function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: stri
     },
     subjectFacts: subject.isNew ? subject.facts : [],
   };
+}
+
+/** Reports whether an enforcement selects an entity or its groups. Those of the auth mount apply to the service's own entity. */
+function hasOwnEnforcement(host: Reader, call: Call, entityId: string): boolean {
+  const scope = getCallScope(call);
+  if (readMfaConfigs(host, scope).every(({ enforcements }) => enforcements.length === 0)) return false;
+  const count = (identity: Identity | undefined): number =>
+    readMfaConstraints(host, scope, { mountAccessor: call.mount.accessor, mountType: '', identity }).length;
+  return count(readIdentity(host, scope, entityId)) > count(undefined);
 }
 
 function isFromHostGroup(host: Reader, call: Call, { provenance = [] }: LoginGrant, group: string): boolean {
