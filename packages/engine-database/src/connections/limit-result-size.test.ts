@@ -1,17 +1,24 @@
-import { randomBytes } from 'node:crypto';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { tryEngine } from '@lockstep/contract/try-engine';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { database } from '../engine.ts';
 
 /** Verifies a connection to a server that sends `greeting`, and then one response for each request. The last repeats. */
-async function verify(kind: 'postgresql' | 'mysql', greeting: string, responses: readonly string[]): Promise<unknown> {
+async function verify(
+  kind: 'postgresql' | 'mysql',
+  greeting: string,
+  responses: readonly (string | ((request: string) => string))[],
+): Promise<unknown> {
   const server = createServer((socket) => {
     let at = 0;
     socket.on('error', () => socket.destroy());
-    socket.on('data', () => socket.write(responses[at++] ?? responses.at(-1) ?? '', 'latin1'));
+    socket.on('data', (request) => {
+      const response = responses[at++] ?? responses.at(-1) ?? '';
+      socket.write(typeof response === 'string' ? response : response(request.toString()), 'latin1');
+    });
     socket.write(greeting, 'latin1');
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -52,11 +59,71 @@ test('does not parse a PostgreSQL timestamp, which takes quadratic time', async 
   expect(readOwnThreadCpuMs() - startMs).toBeLessThan(500);
 });
 
+test('rejects repeated SCRAM challenges, each of which would occupy the thread pool', async () => {
+  const challenge = (request: string): string =>
+    encodeMessage('R', `\0\0\0\x0br=${request.split(',r=')[1]}x,s=c2FsdA==,i=1`).repeat(50);
+  const responses = [encodeMessage('R', '\0\0\0\x0aSCRAM-SHA-256\0\0'), challenge, encodeMessage('E', 'Mno\0\0')];
+  await expect(verify('postgresql', '', responses)).rejects.toThrow('repeated an authentication message');
+});
+
+test('rejects a flood of PostgreSQL notices', async () => {
+  await expect(verifyPostgresql(25, encodeMessage('N', '\0').repeat(250_001))).rejects.toThrow('values');
+});
+
+test('limits the bytes of a result although the server makes the driver write', async () => {
+  const row = encodeMessage('D', `\0\x01${encodeInteger(60_000, 4)}${'a'.repeat(60_000)}`);
+  const copyInResponse = encodeMessage('G', '\0\0\0');
+  await expect(verifyPostgresql(25, (row + copyInResponse).repeat(200))).rejects.toThrow('exceeds 8388608 bytes');
+});
+
+test('does not parse a long PostgreSQL array', async () => {
+  const array = `{${'{}'.repeat(100_000)}}`;
+  const row = encodeMessage('D', `\0\x01${encodeInteger(array.length, 4)}${array}`);
+  await expect(verifyPostgresql(1009, row)).rejects.toThrow('array');
+});
+
+const encodePackets = (first: number, bodies: readonly string[]): string =>
+  bodies
+    .map((body, at) => String.fromCharCode(body.length % 256, body.length >> 8, 0, (first + at) % 256) + body)
+    .join('');
+const greeting = `\x0a8.0.0\0\x01\0\0\0saltsalt\0\0\x82\x21\x02\0\0\0\x15${'\0'.repeat(10)}saltsaltsalt\0`;
+const [ok, eof] = ['\0\0\0\x02\0\0\0', '\xfe\0\0\x02\0'];
+const verifyMysql = (...responses: readonly string[]): Promise<unknown> =>
+  verify('mysql', encodePackets(0, [greeting]), [...responses, encodePackets(1, [ok])]);
+const encodeSwitch = (plugin: string): string => `\xfe${plugin}\0${'s'.repeat(20)}`;
+
+test('accepts only a public key from a MySQL server, because parsing a private key can take minutes', async () => {
+  const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const logIn = (pem: string | Buffer): Promise<unknown> =>
+    verifyMysql(
+      encodePackets(2, [encodeSwitch('sha256_password')]),
+      encodePackets(4, [`\x01${String(pem)}`]),
+      encodePackets(6, [ok]),
+    );
+  await logIn(publicKey.export({ type: 'spki', format: 'pem' }));
+  await expect(logIn(privateKey.export({ type: 'pkcs8', format: 'pem' }))).rejects.toThrow('public key');
+});
+
+test('rejects a MySQL login with many steps', async () => {
+  const steps = Array.from({ length: 50 }, (_, at) =>
+    encodePackets(2 + 2 * at, [encodeSwitch('mysql_native_password')]),
+  );
+  await expect(verifyMysql(...steps, encodePackets(102, [ok]))).rejects.toThrow('outside of queries');
+});
+
+test("writes nothing to the node's output for a MySQL packet that is out of order", async () => {
+  using logged = vi.spyOn(console, 'error');
+  await verifyMysql(encodePackets(9, [ok]), encodePackets(9, [ok]));
+  expect(logged).not.toHaveBeenCalled();
+});
+
+test('does not parse a MySQL JSON value, which can hold millions of objects', async () => {
+  const column = '\x03def\0\0\0\x01a\0\x0c\x21\0\0\0\0\0\xf5\0\0\0\0\0';
+  const result = encodePackets(1, ['\x01', column, eof, '\x01[', eof]);
+  await expect(verifyMysql(encodePackets(2, [ok]), result)).resolves.toBeDefined();
+});
+
 test('rejects a MySQL response with a million values', async () => {
-  const encodePackets = (first: number, bodies: readonly string[]): string =>
-    bodies.map((body, at) => String.fromCharCode(body.length, 0, 0, (first + at) % 256) + body).join('');
-  const greeting = `\x0a8.0.0\0\x01\0\0\0saltsalt\0\0\x82\x21\x02\0\0\0\x15${'\0'.repeat(10)}saltsaltsalt\0`;
-  const [ok, eof] = ['\0\0\0\x02\0\0\0', '\xfe\0\0\x02\0'];
   const columns = names.map((name) => `\x03def\0\0\0\x03${name}\0\x0c\x21\0\0\0\0\0\xfd\0\0\0\0\0`);
   const rows = Array.from({ length: 5000 }, () => '\xfb'.repeat(names.length));
   const result = encodePackets(1, [String.fromCharCode(names.length), ...columns, eof, ...rows, eof]);

@@ -80,6 +80,12 @@ test.each(Object.entries(scripts))('disconnects from %s', async (_, script) => {
   expect(await getVerifyError(script)).toContain('response exceeds');
 });
 
+test('rejects nested Redis arrays with too many values in total', async () => {
+  const responses = [redisDone, Buffer.from('*200000\r\n')];
+  const chunk = Buffer.from(`*60000\r\n${'+\r\n'.repeat(60_000)}`);
+  expect(await getVerifyError({ kind: redis, responses, chunk })).toContain('250000 values');
+});
+
 test('truncates a long server error', async () => {
   const error = postgresMessage('E', Buffer.concat([Buffer.from('SERROR\0C42601\0M'), filler, Buffer.from('\0\0')]));
   const message = await getVerifyError({ kind: postgresql, responses: [postgresReady, error], chunk: Buffer.alloc(0) });

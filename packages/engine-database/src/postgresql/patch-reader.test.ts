@@ -17,3 +17,9 @@ test.each([
   patchPgBufferReader().parse(stream);
   expect(() => stream.emit('data', Buffer.from(hex, 'hex'))).toThrow('unterminated message');
 });
+
+test('rejects a message that is shorter than its header, instead of building an error for each byte', () => {
+  const stream = new EventEmitter();
+  patchPgBufferReader().parse(stream);
+  expect(() => stream.emit('data', Buffer.alloc(100))).toThrow('invalid length');
+});
