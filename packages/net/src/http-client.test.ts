@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import { expect, it, onTestFinished } from 'vitest';
 import { HttpClient, ResponseTooLargeError, sendRequest } from './http-client.ts';
 
@@ -27,6 +28,23 @@ it('rejects a body over the limit and closes the connection', async () => {
   const { url, closes } = await serve((socket) => socket.write('HTTP/1.1 200 OK\r\n\r\nabc'));
   await expect(new HttpClient().request(url, get)).rejects.toThrow(ResponseTooLargeError);
   await Promise.all(closes);
+});
+
+it.each([
+  ['interim responses', 'HTTP/1.1 102 x\r\n\r\n'.repeat(50_000) + ok],
+  ['a reason phrase', ok.replace('OK', 'a'.repeat(1e6))],
+  ['a chunk extension', `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0;${'a'.repeat(1e6)}\r\n\r\n`],
+])("limits the bytes of %s on a tenant's connection", async (_, response) => {
+  const { url } = await serve((socket) => socket.write(response));
+  await expect(sendRequest(url, { ...get, network: unrestrictedNetwork })).rejects.toThrow(ResponseTooLargeError);
+});
+
+it('applies that limit to each response of a connection separately', async () => {
+  const { url } = await serve((socket) => socket.write(ok.replace('OK', 'a'.repeat(15_000))));
+  const client = new HttpClient();
+  onTestFinished(() => client.destroy());
+  for (let count = 0; count < 20; count++)
+    expect(await client.request(url, { ...get, network: unrestrictedNetwork })).toMatchObject({ status: 200 });
 });
 
 it.each([
