@@ -76,6 +76,10 @@ test('limits the bytes of a result although the server makes the driver write', 
   await expect(verifyPostgresql(25, (row + copyInResponse).repeat(200))).rejects.toThrow('exceeds 8388608 bytes');
 });
 
+test('disconnects after a malformed PostgreSQL message, which the driver would parse again for each chunk', async () => {
+  await expect(verifyPostgresql(25, encodeMessage('N', 'S'))).rejects.toThrow('unterminated message');
+});
+
 test('does not parse a long PostgreSQL array', async () => {
   const array = `{${'{}'.repeat(100_000)}}`;
   const row = encodeMessage('D', `\0\x01${encodeInteger(array.length, 4)}${array}`);
