@@ -30,8 +30,12 @@ export const statementTimeoutMs = 30_000;
 export const connectTimeoutMs = 10_000;
 /** Maximum size of a database response, enough for a list of 100,000 usernames. */
 export const databaseResponseBytesMax: number = 8 * 1024 * 1024;
-/** Maximum rows times columns in the response to one SQL query. */
+/** Maximum rows times columns in the response to one SQL query, and maximum array elements in one Redis reply. */
 export const valuesPerResultMax = 250_000;
+/** Maximum length of a PostgreSQL array as text, enough for 1,000 role names. */
+export const arrayLengthMax: number = 128 * 1024;
+/** Maximum packets that a MySQL server sends outside of queries, and their size. A login needs five, one with an RSA key. */
+export const mysqlControlPacketLimits = { count: 16, bytes: 16_384 } as const;
 /** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
 /** Upper bound of `max_open_connections`. */

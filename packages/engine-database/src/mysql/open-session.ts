@@ -1,10 +1,10 @@
-import type { Socket } from 'node:net';
+import { once } from 'node:events';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { PooledConnection } from '../connections/connection-pool.ts';
-import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { connectTimeoutMs, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
+import { limitPackets } from './limit-packets.ts';
 import type { ServerAddress, ServerHost } from './server-address.ts';
 
 export interface MysqlSession extends PooledConnection, SqlSession {}
@@ -43,7 +43,7 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   const { user, password, database = '', ssl, enableCleartextPlugin } = address;
   const login = { user, password, database, enableCleartextPlugin, ...(ssl === undefined ? {} : { ssl }) };
   // Load the driver on first use. Most nodes never need it, and every thread would load its 100 modules.
-  const { createConnection } = await import('mysql2/promise');
+  const { createConnection } = await import('mysql2');
   const socket = await openSocket(
     address.network,
     socketPath === undefined ? { host, port } : { path: socketPath },
@@ -53,8 +53,7 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   // that name to TLS if it is an IP address.
   const stream = Object.assign(socket, { _host: serverName });
   try {
-    // The driver can emit `error` events both before and after its promise settles.
-    const connecting = createConnection({
+    const driver = createConnection({
       ...login,
       host: serverName,
       stream,
@@ -64,14 +63,17 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
       allowPublicKeyRetrieval: true,
       // The driver would compile and cache a parser for each list of columns that a server sends.
       disableEval: true,
+      // One JSON value could hold millions of objects.
+      jsonStrings: true,
     });
-    const connection = await untilAborted(connecting, signal);
-    const limit = limitResults(Reflect.get(connection, 'connection'), socket);
+    const limit = limitPackets(driver, socket);
     let isReusable = true;
     const markBroken = (): void => {
       isReusable = false;
     };
-    connection.on('error', markBroken).on('end', markBroken);
+    driver.on('error', markBroken).on('end', markBroken);
+    await untilAborted(once(driver, 'connect'), signal);
+    const connection = driver.promise();
     for (const assignment of address.variables)
       await untilAborted(connection.query(`SET SESSION ${assignment}`), signal);
     // Set a lock timeout so that abandoned statements do not wait forever. Also enable backslash escapes, because our
@@ -99,21 +101,6 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
     stream.destroy();
     throw error;
   }
-}
-
-/** The internals of the driver's connection. It calls `handlePacket` without a packet to start a command. */
-interface PacketHandler {
-  readonly _command?: { readonly _fieldCount?: unknown } | null;
-  handlePacket: (packet?: unknown) => void;
-}
-
-function limitResults(connection: PacketHandler, socket: Socket): ResultSizeLimit {
-  const limit = new ResultSizeLimit(socket);
-  const handlePacket = connection.handlePacket.bind(connection);
-  connection.handlePacket = (packet) => {
-    if (packet === undefined || limit.admit(Number(connection._command?._fieldCount ?? 0))) handlePacket(packet);
-  };
-  return limit;
 }
 
 /** Matches statements that may change session state. A connection that ran one is not reused. */

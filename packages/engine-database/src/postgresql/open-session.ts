@@ -6,6 +6,7 @@ import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
+import { arrayLengthMax } from '../limits.ts';
 import { enforceAuthenticationPolicy } from './authentication.ts';
 import { patchPgBufferReader } from './patch-reader.ts';
 import { enableStandardStringsSql } from './run-transaction.ts';
@@ -81,9 +82,10 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
     sslnegotiation: 'postgres',
     enableChannelBinding: isEncrypted && address.authentication.channelBinding !== 'disable',
     stream: () => stream,
-    types: { getTypeParser: (oid: number) => (parsedTypeOids.has(oid) ? types.getTypeParser(oid) : String) },
+    types: { getTypeParser },
   });
   const limit = limitResults(client, socket);
+  destroyOnParseError(socket);
   // Replace the startup parameters. `pg` supports only a few, and takes defaults from PGOPTIONS and similar variables.
   Object.assign(client, { getStartupConf: () => ({ ...settings, user, database }) });
   const authentication = enforceAuthenticationPolicy(client.connection, address.authentication, isEncrypted);
@@ -111,20 +113,50 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   };
 }
 
-/** `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time. */
-const parsedTypeOids: ReadonlySet<number> = new Set([16, 23, 1009]);
+/** Parses `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time. */
+function getTypeParser(oid: number): (text: string) => unknown {
+  if (![16, 23, 1009].includes(oid)) return String;
+  const parse = types.getTypeParser(oid);
+  return (text) => {
+    if (text.length > arrayLengthMax) throw new Error(`an array or number exceeds ${arrayLengthMax} characters`);
+    return parse(text);
+  };
+}
+
+/** The number of values as which an error counts. The driver captures a stack trace for each one. */
+const errorWeight = 1_000;
 
 function limitResults({ connection }: Client, socket: Socket): ResultSizeLimit {
   const limit = new ResultSizeLimit(socket);
   const emit = connection.emit.bind(connection);
+  const seen = new Set<string>();
   let columns = 0;
-  connection.emit = (event: string | symbol, message?: { readonly fieldCount?: number }): boolean => {
+  connection.emit = (event: string, message?: { readonly fieldCount?: number }): boolean => {
+    if (['connect', 'error', 'end'].includes(event)) return emit(event, message);
+    // The driver would start a key derivation for each SCRAM challenge, in the thread pool that disk writes use.
+    if (event.startsWith('authentication') && seen.has(event))
+      limit.reject('the server repeated an authentication message');
+    seen.add(event);
     if (event === 'rowDescription') columns = message?.fieldCount ?? 0;
+    const values = event === 'rowDescription' || event === 'dataRow' ? columns : 1;
     // Dropping `readyForQuery` too keeps a partial result from succeeding.
-    const isCounted = ['rowDescription', 'dataRow', 'commandComplete', 'readyForQuery'].includes(String(event));
-    return (!isCounted || limit.admit(columns)) && emit(event, message);
+    return limit.admit(event === 'errorMessage' ? errorWeight : values) && emit(event, message);
   };
   return limit;
+}
+
+/** The driver keeps a malformed message in its buffer, and would throw again for each further chunk. */
+function destroyOnParseError(socket: Socket): void {
+  const emit = socket.emit.bind(socket);
+  socket.emit = (event: string, ...values: unknown[]): boolean => {
+    if (event !== 'data') return emit(event, ...values);
+    try {
+      return emit(event, values[0]);
+    } catch (error) {
+      socket.destroy(error instanceof Error ? error : undefined);
+      return true;
+    }
+  };
 }
 
 async function openStream(

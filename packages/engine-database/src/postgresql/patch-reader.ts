@@ -37,6 +37,7 @@ export function patchPgBufferReader(): PgProtocol {
   const { handlePacket } = parsers.Parser.prototype;
   parsers.Parser.prototype.handlePacket = function handleBoundedPacket(offset, code, length, bytes): unknown {
     // `length` includes its own four bytes, which precede `offset`.
+    if (length < 4) throw new Error('the server sent a message with an invalid length');
     return handlePacket.call(this, offset, code, length, bytes.subarray(0, offset + length - 4));
   };
   return requireFromPg('pg-protocol');

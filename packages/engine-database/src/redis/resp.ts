@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { redisReplyDepthMax, redisLineBytesMax } from '../limits.ts';
+import { redisReplyDepthMax, redisLineBytesMax, valuesPerResultMax } from '../limits.ts';
 
 /** An error reply from Redis, as opposed to a network or protocol failure. */
 export class RedisReplyError extends Error {}
@@ -68,7 +68,11 @@ export class SocketReader {
 }
 
 /** Reads one RESP2 reply: a string, a number, null or an array of these. */
-export async function readRedisReply(reader: SocketReader, depth = 0): Promise<unknown> {
+export function readRedisReply(reader: SocketReader): Promise<unknown> {
+  return readValue(reader, 0, { values: 0 });
+}
+
+async function readValue(reader: SocketReader, depth: number, total: { values: number }): Promise<unknown> {
   const line = await reader.readLine();
   const [kind, rest] = [line[0], line.slice(1)];
   if (kind === '+') return rest;
@@ -79,8 +83,10 @@ export async function readRedisReply(reader: SocketReader, depth = 0): Promise<u
   if (number < 0) return null;
   if (kind === '$') return (await reader.readBytes(number + 2)).toString('utf8', 0, number);
   if (kind !== '*') throw protocolError();
+  total.values += number;
+  if (total.values > valuesPerResultMax) throw new Error(`the server response exceeds ${valuesPerResultMax} values`);
   const items: unknown[] = [];
-  while (items.length < number) items.push(await readRedisReply(reader, depth + 1));
+  while (items.length < number) items.push(await readValue(reader, depth + 1, total));
   return items;
 }
 
