@@ -61,6 +61,7 @@ export class HttpClient {
     const verifyName: typeof checkServerIdentity = (_, certificate) =>
       checkServerIdentity(hostname.replace(/^\[|\]$/g, ''), certificate);
     const options = { signal: closed.signal, checkServerIdentity: verifyName, ...tls };
+    const allowance = { bytes: 0 };
     const UndiciClient = loadClient();
     const client = new UndiciClient(origin, {
       allowH2: false,
@@ -74,7 +75,7 @@ export class HttpClient {
         socket === undefined
           ? network === undefined
             ? options
-            : createConnector(network, options)
+            : createConnector(network, options, allowance)
           : (_, done) =>
               queueMicrotask(() =>
                 socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
@@ -85,7 +86,7 @@ export class HttpClient {
       client.destroy(() => undefined);
       closed.abort();
     };
-    return { key, client, destroy, isReusable: false };
+    return { key, client, destroy, allowance, isReusable: false };
   }
 
   #takeIdle(matches: (connection: Connection) => boolean): Connection | undefined {
@@ -136,12 +137,16 @@ export class ResponseTooLargeError extends Error {}
 
 const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
+/** Allowance for a response's headers. The body counts twice, to allow for the framing of its chunks. */
+const overheadBytesMax = 128 * 1024;
 
 interface Connection {
   /** Pool key. Requests share a connection only if they have the same origin, source address, CAs and network. */
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;
+  /** Bytes that the server may still send before the next request. Enforced on connections through a `network`. */
+  readonly allowance: { bytes: number };
   isReusable: boolean;
 }
 
@@ -161,9 +166,14 @@ const requireConnector: (specifier: string) => typeof buildConnector = createReq
 function createConnector(
   network: OutboundNetwork,
   options: buildConnector.BuildOptions & { readonly signal: AbortSignal },
+  allowance: Connection['allowance'],
 ): buildConnector.connector {
   const connectTls = requireConnector('undici/lib/core/connect.js')({ ...options, allowH2: false, timeout: 0 });
-  return (target, done) => {
+  return (target, onConnected) => {
+    const done: buildConnector.Callback = (...result) => {
+      onConnected(...result);
+      if (result[0] === null) enforceAllowance(result[1], allowance);
+    };
     const isSecure = target.protocol === 'https:';
     const port = Number(target.port || (isSecure ? 443 : 80));
     network
@@ -177,9 +187,20 @@ function createConnector(
   };
 }
 
+/** Counts all bytes, because undici reads interim responses, reason phrases and chunk extensions without a limit. */
+function enforceAllowance(socket: Socket, allowance: Connection['allowance']): void {
+  let counted = 0;
+  socket.on('readable', () => {
+    allowance.bytes -= socket.bytesRead - counted;
+    counted = socket.bytesRead;
+    if (allowance.bytes < 0) socket.destroy(new ResponseTooLargeError('the response and its framing are too large'));
+  });
+}
+
 function dispatch(connection: Connection, url: URL, request: HttpRequest): Promise<HttpResponse> {
   const { method, body = null, responseBytesMax } = request;
   connection.isReusable = false;
+  connection.allowance.bytes = overheadBytesMax + (responseBytesMax === 'headers-only' ? 0 : 2 * responseBytesMax);
   return new Promise((resolve, reject) => {
     let head: Omit<HttpResponse, 'body'> | undefined;
     const chunks: Buffer[] = [];
