@@ -11,7 +11,9 @@ export function toApiCallbackUri(uri: string): string {
 
 /** Reverses {@link toApiCallbackUri}. Returns undefined if `uri` is not a mount's callback. */
 export function toConsoleCallbackUrl(uri: string): URL | undefined {
-  const [, origin, namespace, path] = /^(https?:.+?)\/v1(?:\/(.+?))??(\/auth\/.+\/oidc\/callback)$/.exec(uri) ?? [];
+  // The pattern would take cubic time to reject another suffix.
+  if (!uri.endsWith('/oidc/callback')) return undefined;
+  const [, origin, namespace, path] = /^(https?:.+?)\/v1(?:\/(.+?))??(\/auth\/.+\/oidc\/callback)$/s.exec(uri) ?? [];
   const url = origin === undefined ? null : URL.parse(`${origin}/ui/vault${path}`);
   if (namespace !== undefined) url?.searchParams.set('namespace', namespace);
   return url ?? undefined;
