@@ -1,4 +1,5 @@
 // Background jobs continue although a tenant's records are large, or cannot be revoked.
+import { parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
 import { readTokenLinks, readTokenRecordByValue } from '@lockstep/auth/token/lookup';
 import { MountId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
@@ -133,4 +134,22 @@ test('a batch records the items beside one whose apply fails', async () => {
   });
   expect([...errors]).toMatchObject([[invalid, { code: 'internal' }]]);
   for (const id of ['first', 'last']) expect(readLease(host.state(mount), id)).toBeDefined();
+});
+
+test('a scan serves the tenants in turns', async () => {
+  const tenantsById = new Map<string, string>();
+  for (const tenant of ['one', 'two']) {
+    await write(`sys/namespaces/${tenant}`);
+    for (let count = 0; count < 3; count++) {
+      const principal = (await write(`${tenant}/auth/token/create`, { policies: ['default'] })).auth?.clientToken;
+      const { data } = await write(`${tenant}/sys/containment/contain`, { principal });
+      tenantsById.set(Object(data?.['containment']).id, tenant);
+    }
+  }
+  await scan();
+  const state = host.state(clusterMounts.token);
+  const served = (await state.keys({ prefix: scanPrefix, limit: 100 }))
+    .toSorted((a, b) => state.version(a) - state.version(b))
+    .flatMap((key) => tenantsById.get(parseContainmentKey(key.slice(scanPrefix.length)).id) ?? []);
+  expect(served.join(' ')).toMatch(/^(one two|two one) \1 \1$/);
 });

@@ -149,6 +149,7 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'CA', key_type: 'ec', ttl: '1h' } });
   expect(await doctor()).toMatch(/^0 .*the CA of pki\/ does not rotate, and expires at/s);
+  expect(await node.data('GET', 'sys/diagnostics')).toMatchObject({ nodes: [{ failing_jobs: [] }] });
   expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
   expect(await doctor('', ['doctor'], 'false')).toMatch(/^2 problem .*TLS handshake failed.*\n.*LOCKSTEP_CACERT.*\n$/);
   const file = join(node.config.dataDirectory, '..', 'cluster.yaml');
