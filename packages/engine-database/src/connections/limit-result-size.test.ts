@@ -1,9 +1,10 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { tryEngine } from '@lockstep/contract/try-engine';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { database } from '../engine.ts';
 
 /** Verifies a connection to a server that sends `greeting`, and then one response for each request. The last repeats. */
@@ -116,9 +117,12 @@ test('rejects a MySQL login with many steps', async () => {
 });
 
 test("writes nothing to the node's output for a MySQL packet that is out of order", async () => {
-  using logged = vi.spyOn(console, 'error');
+  const logged: unknown[] = [];
+  const onLine = (line: unknown): void => void logged.push(line);
+  subscribe('console.error', onLine);
+  onTestFinished(() => void unsubscribe('console.error', onLine));
   await verifyMysql(encodePackets(9, [ok]), encodePackets(9, [ok]));
-  expect(logged).not.toHaveBeenCalled();
+  expect(logged).toEqual([]);
 });
 
 test('does not parse a MySQL JSON value, which can hold millions of objects', async () => {
