@@ -56,6 +56,8 @@ export interface RecordedRequest {
   readonly token?: string;
   readonly idempotencyKey?: string;
   readonly consoleMode?: 'login';
+  /** Aborts when the client disconnects. */
+  readonly signal?: AbortSignal;
 }
 
 export interface RecordReplayNode {
@@ -321,7 +323,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     ...(request.consoleMode && { consoleMode: request.consoleMode }),
     wrapTtl: undefined,
     deadlineMs: scenarioStepTimeoutMs,
-    signal: new AbortController().signal,
+    signal: request.signal ?? new AbortController().signal,
   };
 }
 

@@ -5,7 +5,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { createTeam, job, manageServices, prepareNamespace } from '../services/team.fixture.ts';
+import { createTeam, job, logInAsJob, logInOnHost, logInWithJwt, manageServices, prepareNamespace } from '../services/team.fixture.ts';
 
 const clientCount = 64;
 let cluster: TestCluster;
@@ -219,4 +219,44 @@ test('only one client wins a check-and-set, a mount path, a single-use secret ID
     const failures = (await runClients(send)).filter((status) => status >= 300);
     expect(failures).toEqual(Array.from({ length: clientCount - 1 }, () => 400));
   }
+});
+
+test('a lease renewal that waits for its turn does not commit after its token is revoked', async () => {
+  const lease = { lease_id: await admin.read('lease_id', 'database/creds/r0') };
+  const { token } = await admin.createToken({ policies: ['default'] });
+  const first = Promise.withResolvers<number>();
+  const renewals = runClients((client) => client.as(token).status('POST', 'sys/leases/renew', lease).then(first.resolve));
+  expect(await first.promise).toBe(200);
+  await admin.write('auth/token/revoke', { token });
+  const readLastRenewal = () => admin.writeFor('data.last_renewal', 'sys/leases/lookup', lease);
+  const atRevocation = await readLastRenewal();
+  await renewals;
+  expect(await readLastRenewal()).toBe(atRevocation);
+});
+
+test('hosts enroll, report, log their service in and are removed', async () => {
+  await admin.write('sys/services/shop-fleet', { owner: 'shop', runs_on: { hosts: 'fleet' } });
+  await runClients(async (client, at) => {
+    const name = `fleet-${at}`;
+    const invitation = await client.writeFor('data.wrapping_token', 'sys/hosts/groups/fleet/invite', { name });
+    const credentials = getAt(await client.as(invitation).write('sys/wrapping/unwrap'), 'data') as JsonFields;
+    const host = client.as(await client.writeFor('auth.client_token', 'auth/approle/login', credentials));
+    await host.write('sys/hosts/self', { agent_version: '1', services: [] });
+    await logInOnHost(host, 'fleet', 'shop-fleet');
+    await client.write('sys/hosts/groups/fleet/remove', { name });
+  });
+  expect(await admin.read('data.hosts', 'sys/hosts?group=fleet')).toEqual([]);
+});
+
+test("a service's first logins succeed, and so do logins that join one external group", async () => {
+  await admin.write('sys/services/shop-first', { owner: 'shop', runs_on: job });
+  await runClients((client) => logInAsJob(client, 'shop-first'));
+  await admin.write('auth/jwt/role/r0', { role_type: 'jwt', bound_audiences: 'lockstep', groups_claim: 'groups' });
+  await admin.write('identity/group-alias', {
+    name: 'staff',
+    canonical_id: await admin.writeFor('data.id', 'identity/group', { name: 'staff', type: 'external' }),
+    mount_accessor: await admin.read('data.accessor', 'sys/auth/jwt'),
+  });
+  await runClients((client, at) => logInWithJwt(client, 'r0', { sub: `user${at}`, groups: ['staff'] }));
+  expect(await admin.read('data.member_entity_ids', 'identity/group/name/staff')).toHaveLength(clientCount);
 });

@@ -15,7 +15,9 @@ import { policyStorageKey } from '@lockstep/policy/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import type { Host } from '@lockstep/server/request/host';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { accessorIndexKey, tokenStorageKey } from '@lockstep/auth/token/keys';
+import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   openRecordReplayNode,
@@ -191,6 +193,46 @@ describe('a request that keeps conflicting', () => {
     expect(listReservations()).toEqual([]);
   });
 
+  describe('and waits in a queue', () => {
+    /** Starts `count` renewals of a new token, which wait until the test ends. Returns the errors so far. */
+    async function queueRenewals(count: number, signal = new AbortController().signal): Promise<readonly unknown[]> {
+      const { clientToken: token, accessor } = await logIn(await createSecretId());
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+      const id = Buffer.from(node.host.state(clusterMounts.token).get(accessorIndexKey(rootNamespace, accessor))!).toString();
+      const address = { tenant: rootNamespace, route: 'write renew-self', mount: clusterMounts.token, key: tokenStorageKey(id) };
+      node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+      const errors: unknown[] = [];
+      const request = { operation: 'write', path: 'auth/token/renew-self', token } as const;
+      const renewals = Array.from({ length: count }, () =>
+        node.send({ ...request, signal: AbortSignal.any([signal]) }).catch((error) => errors.push(error)),
+      );
+      onTestFinished(async () => {
+        end();
+        await Promise.all(renewals);
+      });
+      await write('kv/unrelated', { a: 1 });
+      return errors;
+    }
+
+    // A listener's memory limit counts only the requests of open connections.
+    test('leaves it when its client disconnects, even if it has priority', async () => {
+      const client = new AbortController();
+      const errors = await queueRenewals(32, client.signal);
+      client.abort();
+      await expect.poll(() => errors.length, { timeout: 3_000 }).toBeGreaterThan(16);
+    });
+
+    test("is not refused because of another client's long queue", async () => {
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+      onTestFinished(() => end());
+      const address = { tenant: rootNamespace, route: 'flood', mount: clusterMounts.token, key: 'flood' };
+      for (let count = 0; count < 3_000; count++)
+        node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+      await write('transit/keys/rotated');
+      await Promise.all(Array.from({ length: 10 }, () => write('transit/keys/rotated/rotate')));
+    });
+  });
+
   test("gets a reservation although another tenant's are at their limit", async () => {
     const reserve = (holder: string, tenant: string) =>
       node.host.conflicts.reservations.reserve({ holder, tenant, keyHashes: ['a'] });
@@ -198,6 +240,32 @@ describe('a request that keeps conflicting', () => {
     expect(sequences.filter((sequence) => sequence !== undefined)).toHaveLength(reservationsPerTenantMax);
     expect(await reserve('modest', 'other')).toBeDefined();
     node.clock.advance(reservationLifetimeMs);
+  });
+});
+
+describe('an idempotent retry of a login', () => {
+  const send = async (data: Data) =>
+    (await node.send({ operation: 'write', path: 'auth/approle/login', data, idempotencyKey: 'a'.repeat(32) })).auth!;
+  const lookUp = (token: string) => node.send({ operation: 'read', path: 'auth/token/lookup-self', token });
+
+  test('replaces the earlier token after a conflict on another key', async () => {
+    const credentials = await createSecretId();
+    const earlier = await send(credentials);
+    const state = { isDone: false };
+    const retry = send(credentials).finally(() => void (state.isDone = true));
+    while (!state.isDone) await write('auth/approle/role/web', { token_policies: ['client'] });
+    await lookUp((await retry).clientToken);
+    await expect(lookUp(earlier.clientToken)).rejects.toThrow('permission denied');
+  });
+
+  test('does not replace the token of a concurrent request with the same key', async () => {
+    const credentials = await createSecretId();
+    for (const _round of ['without a record', 'with a record']) {
+      const results = await Promise.allSettled(Array.from({ length: 8 }, () => send(credentials)));
+      const tokens = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value.clientToken] : []));
+      expect(tokens).toHaveLength(1);
+      await lookUp(tokens[0]!);
+    }
   });
 });
 
