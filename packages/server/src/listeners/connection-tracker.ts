@@ -12,6 +12,7 @@ import type { HandshakeQueue } from './handshake-queue.ts';
 import { getThreadShare, type PortSharing } from './port-sharing.ts';
 import { type ForwardedForConfig, type RequestOrigin, resolveRequestOrigin } from './proxy/forwarded-headers.ts';
 import { type ProxyProtocolConfig, readProxyHeader } from './proxy/proxy-protocol.ts';
+import { UnfinishedHandshakes } from './unfinished-handshakes.ts';
 
 /** The load balancers that a listener trusts to report client addresses. By default it trusts none. */
 export interface ProxyConfig {
@@ -94,6 +95,7 @@ export class ConnectionTracker {
   /** Starts tracking the connections of a TCP or TLS server. Without `handshakes`, a TLS handshake starts at once. */
   watch(server: Server, handshakes?: HandshakeQueue): void {
     const { protocol } = this.#proxy;
+    const unfinished = server instanceof TlsServer ? new UnfinishedHandshakes(server) : undefined;
     interceptConnections(server, (socket, accept) => {
       // A socket without an address is either closed or a wrapper around one that is already tracked.
       if (socket.remotePort === undefined) return accept();
@@ -104,9 +106,13 @@ export class ConnectionTracker {
       if (!isAuthorized && (protocol?.behavior === 'deny_unauthorized' || !this.#allowsHandshake(peer)))
         return void socket.destroy();
       const connection = this.#admit(socket, peer);
+      const startHandshake = (): void => {
+        unfinished?.add(socket);
+        accept();
+      };
       const acceptInTurn = (): void =>
         handshakes !== undefined && server instanceof TlsServer
-          ? handshakes.add(socket, getNetworkPrefix({ remoteAddress: connection.clientAddress }), accept)
+          ? handshakes.add(socket, getNetworkPrefix({ remoteAddress: connection.clientAddress }), startHandshake)
           : accept();
       if (protocol === undefined) return acceptInTurn();
       readProxyHeader(socket, (address = peer, port = socket.remotePort) => {

@@ -86,6 +86,10 @@ export const tlsHandshakeTimeoutMs = 5_000;
 /** Bounds of a ClientHello, which is buffered until it is complete. One with a post-quantum key share has about 2 KiB. */
 export const clientHelloBytesMax: number = 32 * KiB;
 export const clientHelloRecordsMax = 64;
+/** Maximum unfinished handshakes from which a listener reads at once. Each can cost several milliseconds. */
+export const readingHandshakesMax = 32;
+/** Time after which a listener reads from the next unfinished handshakes, if there are more. */
+export const handshakeReadIntervalMs = 2;
 /** Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once. */
 export const overloadedConnectionsPerNetworkMax = 64;
 /** Most waiting connections that are shed for each handshake, because closing a thousand at once would delay Raft. */

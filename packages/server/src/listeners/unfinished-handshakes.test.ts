@@ -37,8 +37,9 @@ test.for([
   ['the key exchanges of TLS 1.2', 'CLIENT_RANDOM', { maxVersion: 'TLSv1.2' }],
 ] as const)('spreads %s over several turns if they arrive at once', async ([, label, options]) => {
   const tracker = new ConnectionTracker(rejectAllTokens, { connectionsMax: 8, unauthenticatedMax: 1_024 });
-  const server = createServer({ ...testCertificate, ecdhCurve: label === 'CLIENT_RANDOM' ? 'auto' : 'X25519' }, (socket) =>
-    socket.on('error', () => undefined).pipe(socket),
+  const server = createServer(
+    { ...testCertificate, ecdhCurve: label === 'CLIENT_RANDOM' ? 'auto' : 'X25519' },
+    (socket) => socket.on('error', () => undefined).pipe(socket),
   );
   let exchangeCount = 0;
   server.on('keylog', (line: Buffer) => void (exchangeCount += Number(line.toString().startsWith(label))));
