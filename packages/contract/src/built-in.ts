@@ -20,6 +20,8 @@ export type BuiltInAction =
   | { readonly kind: 'store-identity'; readonly facts: readonly Uint8Array[] }
   /** Continues a login that awaits a second factor. The decision must also have `login`. */
   | { readonly kind: 'validate-mfa'; readonly validation: MfaValidation }
+  /** Commits only before a lease and its token end, because the leader may then already be revoking the lease. */
+  | { readonly kind: 'expect-live-lease'; readonly expiresMs: number; readonly tokenId: string }
   /** Wraps the decision's reply, for `sys/wrapping/rewrap`. */
   | { readonly kind: 'wrap-reply'; readonly terms: WrappingTerms };
 

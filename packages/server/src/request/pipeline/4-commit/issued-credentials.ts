@@ -74,6 +74,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
     const mount = scope.mounts.identity;
     return { ...noGrants, facts: builtIn.facts.map((fact) => ({ mount, factVersion: call.factVersion, fact })) };
   }
+  if (builtIn?.kind === 'expect-live-lease') return { ...noGrants, expects: expectLiveLease(builtIn) };
   if (builtIn?.kind === 'wrap-reply' && typeof reply !== 'function')
     return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, builtIn.terms) };
   if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
@@ -110,6 +111,14 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
     expects: [...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
+}
+
+function expectLiveLease({
+  expiresMs,
+  tokenId,
+}: Pick<Lease, 'expiresMs' | 'tokenId'>): readonly TransactionExpectation[] {
+  const before = { kind: 'before', timeMs: expiresMs } as const;
+  return isBatchToken({ id: tokenId }) ? [before] : [before, { kind: 'token-alive', tokenId }];
 }
 
 /** Adds the role and the inherited links to a grant. */
