@@ -5,7 +5,15 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { createTeam, job, logInAsJob, logInOnHost, logInWithJwt, manageServices, prepareNamespace } from '../services/team.fixture.ts';
+import {
+  createTeam,
+  job,
+  logInAsJob,
+  logInOnHost,
+  logInWithJwt,
+  manageServices,
+  prepareNamespace,
+} from '../services/team.fixture.ts';
 
 const clientCount = 64;
 let cluster: TestCluster;
@@ -225,7 +233,9 @@ test('a lease renewal that waits for its turn does not commit after its token is
   const lease = { lease_id: await admin.read('lease_id', 'database/creds/r0') };
   const { token } = await admin.createToken({ policies: ['default'] });
   const first = Promise.withResolvers<number>();
-  const renewals = runClients((client) => client.as(token).status('POST', 'sys/leases/renew', lease).then(first.resolve));
+  const renewals = runClients((client) =>
+    client.as(token).status('POST', 'sys/leases/renew', lease).then(first.resolve),
+  );
   expect(await first.promise).toBe(200);
   await admin.write('auth/token/revoke', { token });
   const readLastRenewal = () => admin.writeFor('data.last_renewal', 'sys/leases/lookup', lease);

@@ -198,8 +198,15 @@ describe('a request that keeps conflicting', () => {
     async function queueRenewals(count: number, signal = new AbortController().signal): Promise<readonly unknown[]> {
       const { clientToken: token, accessor } = await logIn(await createSecretId());
       const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-      const id = Buffer.from(node.host.state(clusterMounts.token).get(accessorIndexKey(rootNamespace, accessor))!).toString();
-      const address = { tenant: rootNamespace, route: 'write renew-self', mount: clusterMounts.token, key: tokenStorageKey(id) };
+      const id = Buffer.from(
+        node.host.state(clusterMounts.token).get(accessorIndexKey(rootNamespace, accessor))!,
+      ).toString();
+      const address = {
+        tenant: rootNamespace,
+        route: 'write renew-self',
+        mount: clusterMounts.token,
+        key: tokenStorageKey(id),
+      };
       node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
       const errors: unknown[] = [];
       const request = { operation: 'write', path: 'auth/token/renew-self', token } as const;

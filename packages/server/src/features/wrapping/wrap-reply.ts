@@ -20,7 +20,7 @@ export async function wrapReplyIfRequested(
   // Vault's path of a list ends with a slash.
   const path = request.operation === 'list' || request.operation === 'scan' ? `${request.path}/` : request.path;
   const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
-  const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline };
+  const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline, signal: request.signal };
   // Another request may take the slot of a public wrapping token.
   return await retryConflicts(host.conflicts, retried, async (retrier) => {
     const { wrapped, facts, expects } = buildWrappingToken(host, admitted, reply, terms);

@@ -49,6 +49,10 @@ export class ConflictQueues {
     return this.#queues.has(getQueueName(address));
   }
 
+  countWaiting(address: QueueAddress): number {
+    return this.#queues.get(getQueueName(address))?.waiting.length ?? 0;
+  }
+
   readVersion({ mount, key }: MountKey): number {
     return ignoreConflicts(this.#host.state(mount), 'the version only orders requests').version(key);
   }

@@ -1,10 +1,12 @@
+import { addAbortListener } from 'node:events';
 import { LockstepError } from '@lockstep/contract/errors';
+import { createClientDisconnectedError } from '../../offload/client-disconnected.ts';
 import type { ConflictCause } from '../../apply/apply-transaction.ts';
 import { hashKey, type MountKey } from '../../apply/reservations.ts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { ConflictError } from './conflict-error.ts';
 import type { ConflictQueues, QueueAddress } from './conflict-queues.ts';
-import { keysPerReservationMax, queueTimeRatio, stalledAttemptsMax } from './limits.ts';
+import { keysPerReservationMax, queueTimeRatio, shortQueueLength, stalledAttemptsMax } from './limits.ts';
 
 /** The request that a retry belongs to. */
 export interface RetriedRequest extends Pick<QueueAddress, 'tenant' | 'route'> {
@@ -12,6 +14,8 @@ export interface RetriedRequest extends Pick<QueueAddress, 'tenant' | 'route'> {
   readonly deadline: number;
   /** True if the request is queued even if its tenant's queues are full. */
   readonly isPriority?: boolean;
+  /** Aborts when the client disconnects. No memory limit counts the request after that, so it must stop waiting. */
+  readonly signal?: AbortSignal;
   /** Called before the request waits. See `ApiRequest.releaseSlot`. */
   readonly releaseSlot?: (() => void) | undefined;
 }
@@ -77,23 +81,26 @@ export class ConflictRetrier {
   }
 
   /** Waits without a queue, because writes that do not read the key can all commit together afterwards. */
-  async #waitForHolders(key: MountKey, { deadline, releaseSlot }: RetriedRequest): Promise<void> {
+  async #waitForHolders(key: MountKey, { deadline, releaseSlot, signal }: RetriedRequest): Promise<void> {
     const { reservations, waits } = this.#queues;
     const isRepeat = this.#sequence !== undefined;
     const sequence = this.#sequence ?? reservations.read().lastSequence;
     releaseSlot?.();
+    const ended = Promise.withResolvers<number>();
+    using _listener = signal && addAbortListener(signal, () => ended.resolve(0));
+    reservations.waitForKeys([hashKey(key)], sequence).then(() => ended.resolve(isRepeat ? 0 : sequence), ended.reject);
     // A reservation must not make a request fail. After two waits or half of its time, the request ignores them all.
     this.#sequence = await waits.until<number>(
       (performance.now() + deadline) / 2,
-      (resolve, reject) =>
-        void reservations.waitForKeys([hashKey(key)], sequence).then(() => resolve(isRepeat ? 0 : sequence), reject),
+      (resolve, reject) => void ended.promise.then(resolve, reject),
       (resolve) => resolve(0),
     );
   }
 
   async #waitForTurn(address: QueueAddress, keyHashes: readonly string[], request: RetriedRequest): Promise<void> {
     const isRepeat = this.#turn !== undefined;
-    if (!isRepeat && request.isPriority !== true) this.#queues.requireRoom(address.tenant);
+    const isShort = this.#queues.countWaiting(address) < shortQueueLength;
+    if (!isRepeat && !isShort && request.isPriority !== true) this.#queues.requireRoom(address.tenant);
     request.releaseSlot?.();
     const started = Promise.withResolvers<void>();
     const start = (sequence: number | undefined): Promise<void> =>
@@ -104,6 +111,13 @@ export class ConflictRetrier {
       });
     const remove = this.#queues.add(address, { keyHashes, isRepeat, start, fail: started.reject });
     this.endTurn();
+    const leave = (): void => {
+      // A revocation outlives its client, unless others wait for the same object.
+      if (request.isPriority === true && this.#queues.countWaiting(address) <= 1) return;
+      remove();
+      started.reject(createClientDisconnectedError());
+    };
+    using _listener = request.signal && addAbortListener(request.signal, leave);
     const nowMs = performance.now();
     await this.#queues.waits.until<void>(
       nowMs + queueTimeRatio * (request.deadline - nowMs),

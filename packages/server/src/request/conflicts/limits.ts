@@ -8,5 +8,7 @@ export const reservationUseMs = 200;
 export const reservationPollIntervalMs = 4;
 /** Maximum requests of a tenant that wait in one thread's queues. Most of a longer queue would time out. */
 export const queuedRequestsPerTenantMax = 2_048;
+/** Length up to which a queue ignores its tenant's limit, so that one client's backlog does not refuse other clients. */
+export const shortQueueLength = 64;
 /** Share of a request's remaining time that it may spend in a queue. The rest lets its last attempt end with a known outcome. */
 export const queueTimeRatio = 0.9;

@@ -113,7 +113,8 @@ async function commit(host: Host, attempt: Attempt): Promise<Outcome> {
   if (outcome.kind === 'retry') {
     const { operation, path, isPriority } = admitted.route;
     const queue = { tenant: getTenantId(admitted.scope), route: `${operation} ${path}` };
-    await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, releaseSlot: request.releaseSlot });
+    const { releaseSlot, signal } = request;
+    await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, releaseSlot, signal });
   } else retrier.endTurn();
   return outcome;
 }
