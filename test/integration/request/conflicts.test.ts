@@ -27,7 +27,7 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { hashKey } from '@lockstep/server/apply/reservations';
+import { hashKey, type MountKey } from '@lockstep/server/apply/reservations';
 import { reservationLifetimeMs, reservationsPerTenantMax } from '@lockstep/server/limits';
 
 type Data = NonNullable<RecordedRequest['data']>;
@@ -120,6 +120,12 @@ async function createSecretId(data: Data = {}): Promise<Data> {
 
 const logIn = async (credentials: Data) => (await write('auth/approle/login', credentials, '')).auth!;
 
+function findTokenKey(accessor: string): MountKey {
+  const mount = clusterMounts.token;
+  const id = node.host.state(mount).get(accessorIndexKey(rootNamespace, accessor))!;
+  return { mount, key: tokenStorageKey(Buffer.from(id).toString()) };
+}
+
 describe('a handler that states no expectation', () => {
   const writePolicy = (name: string) => () => write(`sys/policies/acl/${name}`, { policy });
 
@@ -198,15 +204,7 @@ describe('a request that keeps conflicting', () => {
     async function queueRenewals(count: number, signal = new AbortController().signal): Promise<readonly unknown[]> {
       const { clientToken: token, accessor } = await logIn(await createSecretId());
       const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-      const id = Buffer.from(
-        node.host.state(clusterMounts.token).get(accessorIndexKey(rootNamespace, accessor))!,
-      ).toString();
-      const address = {
-        tenant: rootNamespace,
-        route: 'write renew-self',
-        mount: clusterMounts.token,
-        key: tokenStorageKey(id),
-      };
+      const address = { tenant: rootNamespace, route: 'write renew-self', ...findTokenKey(accessor) };
       node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
       const errors: unknown[] = [];
       const request = { operation: 'write', path: 'auth/token/renew-self', token } as const;
@@ -258,9 +256,14 @@ describe('an idempotent retry of a login', () => {
   test('replaces the earlier token after a conflict on another key', async () => {
     const credentials = await createSecretId();
     const earlier = await send(credentials);
-    const state = { isDone: false };
-    const retry = send(credentials).finally(() => void (state.isDone = true));
-    while (!state.isDone) await write('auth/approle/role/web', { token_policies: ['client'] });
+    const reserve = (keyHashes: readonly string[]) =>
+      node.host.conflicts.reservations.reserve({ holder: 'other', tenant: rootNamespace, keyHashes });
+    await reserve([hashKey(findTokenKey(earlier.accessor))]);
+    const { appliedIndex } = node.state;
+    const retry = send(credentials);
+    await waitUntil(() => node.state.appliedIndex > appliedIndex, 'the first attempt has conflicted');
+    await lookUp(earlier.clientToken);
+    await reserve([]);
     await lookUp((await retry).clientToken);
     await expect(lookUp(earlier.clientToken)).rejects.toThrow('permission denied');
   });
