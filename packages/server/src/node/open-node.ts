@@ -377,7 +377,8 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     clusterId: config.clusterId,
     features: (created) => registerFeatures(created, features),
     loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
-    logFault: (error, { requestId }) => logRequestFault(log, requestId, error),
+    logFault: (error, { requestId }) =>
+      log.named('request').error('request-fault', { request: requestId, ...toErrorLogFields(error) }),
   });
   dependencies.autopilot.connect(host);
   startHeadPublisher(host);
@@ -434,8 +435,4 @@ async function startServing(
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };
-}
-
-function logRequestFault(log: Logger, request: string, error: unknown): void {
-  log.named('request').error('request-fault', { request, ...toErrorLogFields(error) });
 }
