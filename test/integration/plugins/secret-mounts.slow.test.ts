@@ -34,6 +34,18 @@ function post(path: string, body: object, headers: Record<string, string> = {}):
 
 const listUsers = (role: string): readonly string[] => plugin.listUsers().filter((name) => name.startsWith(`${role}-`));
 
+it('neither issues nor renews a lease that ends within a delayed clock step', async () => {
+  const renewal = { lease_id: (await issue('early')).leaseId };
+  onTestFinished(() => void (node.clockErrorMs = 0));
+  node.clockErrorMs = 3_600_000;
+  expect((await post('sys/leases/renew', renewal)).status).toBe(503);
+  expect((await post('acme/creds/stepped', { ttl: 60 })).status).toBe(503);
+  expect(listUsers('stepped')).toEqual([]);
+  node.clockErrorMs = 0;
+  await node.data('POST', 'sys/leases/renew', renewal);
+  await node.data('POST', 'sys/leases/revoke', renewal);
+});
+
 describe('requests', () => {
   it('stores, lists and deletes entries, and keeps the digits of numbers', async () => {
     await node.data('POST', 'acme/data/a', { n: 1 });

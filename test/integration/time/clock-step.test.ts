@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
+import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 type Request = Parameters<TestNode['call']>;
 
@@ -122,6 +123,27 @@ const useToken = (token: string, path = 'auth/token/lookup-self'): Request => ['
 const withWrapping = (ttl: string) => ({ headers: { 'x-vault-wrap-ttl': ttl } });
 const wrap = (ttl: string): Request => post('sys/wrapping/wrap', { a: 'b' }, withWrapping(ttl));
 
+const createRoot = (ttl: string, field: string): Promise<string> =>
+  read(`data.${field}`, post('pki/root/generate/internal', { common_name: 'Other', key_type: 'ec', ttl }));
+
+async function issueBeyondIssuer(issuerTtl: string): Promise<Request> {
+  const issuer = `pki/issuer/${await createRoot(issuerTtl, 'issuer_id')}`;
+  await write(issuer, { leaf_not_after_behavior: 'permit' });
+  return post(`${issuer}/issue/web`, { common_name: 'web', ttl: '200h' });
+}
+
+async function refreshGrant(ttl: string): Promise<Request> {
+  await write('identity/oidc/client/a', { refresh_token_ttl: ttl });
+  const { client_id, client_secret } = await node.data('GET', 'identity/oidc/client/a');
+  const grant = { grant_type: 'refresh_token', refresh_token: await read('refresh_token', await redeemCode()) };
+  return post('identity/oidc/provider/default/token', { client_id, client_secret, ...grant });
+}
+
+async function useChildToken(parentTtl: string): Promise<Request> {
+  const token = await createToken(parentTtl, { policies: ['root'] });
+  return useToken(await read('auth.client_token', post('auth/token/create', { ttl: '200h' }, { token })));
+}
+
 /** The request must fail during the step, and succeed after its correction. It has then spent nothing. */
 async function expectRefusalDuringStep(request: Request): Promise<void> {
   node.clockErrorMs = stepMs;
@@ -149,6 +171,8 @@ test.each<readonly [string, (ttl: string) => Request | Promise<Request>]>([
     'a token that is renewed',
     async (ttl) => post('auth/token/renew', { token: await createToken(ttl), increment: '200h' }),
   ],
+  ['the parent of a token', useChildToken],
+  ['a refresh token', refreshGrant],
   ['a renewal', async (increment) => post('auth/token/renew', { token: await createToken('200h'), increment })],
   ['a wrapping token', async (ttl) => post('sys/wrapping/unwrap', { token: await read('wrap_info.token', wrap(ttl)) })],
   ['a secret ID', (ttl) => logInWithSecretId({ secret_id_ttl: ttl, token_ttl: '200h' })],
@@ -165,6 +189,11 @@ test.each<readonly [string, (ttl: string) => Request | Promise<Request>]>([
   ['a new identity token', requestIdentityToken],
   ['a new certificate', (ttl) => post('pki/issue/web', { common_name: 'web', ttl })],
   ['a new root CA', (ttl) => post('pki/root/generate/internal', { common_name: ttl, key_type: 'ec', ttl })],
+  [
+    'a cross-signed CA',
+    async (ttl) => post('pki/root/sign-self-issued', { certificate: await createRoot(ttl, 'certificate') }),
+  ],
+  ['the issuer of a new certificate', issueBeyondIssuer],
   ['a new SSH certificate', (ttl) => post('ssh/issue/ca', { key_type: 'ed25519', ttl })],
 ])('refuses %s only if it expires within the step', async (_, prepare) => {
   const [short, long] = [await prepare('1h'), await prepare('100h')];
@@ -198,4 +227,22 @@ test('ignores an affected token in a login, and revokes it', async () => {
   await read('auth', [method, path, { ...options, token }]);
   await write('auth/token/revoke', { token });
   expect((await node.call(...useToken(token))).status).toBe(403);
+});
+
+test('lets an affected token revoke itself', async () => {
+  const token = await createToken('1h');
+  node.clockErrorMs = stepMs;
+  expect((await node.call(...post('auth/token/revoke-self', {}, { token }))).status).toBe(204);
+  node.clockErrorMs = 0;
+  expect((await node.call(...useToken(token))).status).toBe(403);
+});
+
+test('sends no event of the step to a subscriber with an affected token', async () => {
+  await write('sys/mounts/kv', { type: 'kv' });
+  const subscriber = await subscribeToEvents(node, 'kv*', await createToken('1h', { policies: ['root'] }));
+  await write('kv/before', { a: 'b' });
+  await subscriber.next();
+  node.clockErrorMs = stepMs;
+  await write('kv/during', { a: 'b' });
+  await expect(subscriber.next()).rejects.toThrow('stepped forward');
 });

@@ -64,7 +64,7 @@ export function computeLeafValidity(
   const end = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
     applyIssuerExpiry(desired.notAfterMs, issuer, behavior),
   );
-  requireExpiryOutsideStep(call, end.notAfterMs);
+  requireExpiryOutsideStep(call, Math.min(end.notAfterMs, issuer.certificate.notAfterMs));
   return checkValidityOrder({
     notBeforeMs: computeNotBefore(call, role, requested),
     notAfterMs: end.notAfterMs,

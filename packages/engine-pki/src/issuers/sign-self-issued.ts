@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
 import { certificateBytesMax, certificatePemLengthMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
@@ -42,6 +43,8 @@ export async function signSelfIssued(
       'invalid-input',
       'the public key algorithm of the given certificate is not that of the issuer',
     );
+  const notAfterMs = Math.min(original.notAfterMs, issuer.certificate.notAfterMs);
+  requireExpiryOutsideStep(call, notAfterMs);
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call, issuer);
   const certificate = await writeCertificateOffloaded(
@@ -51,7 +54,7 @@ export async function signSelfIssued(
       issuer: issuer.certificate.subject,
       subject: original.subject,
       notBeforeMs: original.notBeforeMs,
-      notAfterMs: Math.min(original.notAfterMs, issuer.certificate.notAfterMs),
+      notAfterMs,
       spki: original.publicKey.spki,
       extensions: [
         ...original.extensions.filter(({ id: kind }) => !isIssuerSpecific(kind)).map((extension) => extension.der),

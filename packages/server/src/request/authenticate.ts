@@ -100,7 +100,9 @@ export function authenticateRequest(
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token, () => findAuditedWorkload(host, token));
   else if (!unwrapPaths.test(request.path)) return undefined;
-  requireSameAcrossStep(host.getRequestTime(now), (ms) => findValidToken(host, presented, ms, tokens) !== undefined);
+  // A revocation is right at both times.
+  if (request.path !== 'auth/token/revoke-self')
+    requireSameAcrossStep(host.getRequestTime(now), (ms) => findValidToken(host, presented, ms, tokens) !== undefined);
   const permissions = resolvePermissions(host, token, scope);
   host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
   return permissions === undefined ? undefined : { ...permissions, token, expects: expectTokenValid(token) };

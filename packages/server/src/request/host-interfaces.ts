@@ -34,7 +34,7 @@ export interface StateReader {
   readonly rollback: StateRollback;
   /** The corrections of the cluster time. See `ClusterTime`. */
   readonly time: TimeRewinds;
-  /** Adds the delayed clock step, if any, to a time from `confirmRead`. */
+  /** Adds the delayed clock step, if any, to a time from `confirmRead` or an estimate of a later one. */
   readonly getRequestTime: (now: number) => RequestTime;
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;

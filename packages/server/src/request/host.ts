@@ -114,6 +114,8 @@ export class Host implements Authorizer, EngineRunner {
   #logTimeBaseMs: number | undefined;
   /** The last confirmed read during a clock step. It outlives the step, because requests with its time may be in flight. */
   #steppedRead: ReadTime | undefined;
+  /** True until a read shows the end of the step, which therefore also applies to a time from `estimateNowMs`. */
+  #isStepDelayed = false;
 
   constructor(options: HostOptions) {
     this.scheduler = options.scheduler;
@@ -191,6 +193,7 @@ export class Host implements Authorizer, EngineRunner {
     const read = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
     this.#logTimeBaseMs = read.timeMs - performance.now();
     const steppedMs = this.#steppedRead?.timeMs ?? 0;
+    if (read.timeMs >= steppedMs) this.#isStepDelayed = read.stepMs > 0;
     // A read with the same time and no step shows that the clocks were corrected.
     if (read.stepMs > 0 || read.timeMs === steppedMs)
       this.#steppedRead = { ...read, timeMs: Math.max(read.timeMs, steppedMs) };
@@ -199,7 +202,8 @@ export class Host implements Authorizer, EngineRunner {
 
   getRequestTime(now: number): RequestTime {
     const read = this.#steppedRead;
-    return { now, clockStepMs: read !== undefined && now + this.time.offsetMs <= read.timeMs ? read.stepMs : 0 };
+    const isAffected = read !== undefined && (this.#isStepDelayed || now + this.time.offsetMs <= read.timeMs);
+    return { now, clockStepMs: isAffected ? read.stepMs : 0 };
   }
 
   /** Extrapolates the cluster time from the last confirmed read, or returns `wallMs` without one. Never use it to grant access. */

@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core/members/plan-change';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
@@ -37,6 +38,7 @@ export async function createInvitation(
   deps: InviteDependencies,
   fields: InviteFields,
 ): Promise<Decision<SystemFact>> {
+  requireTtlOutsideStep(call, fields.ttl);
   const addresses = listJoinAddresses(deps);
   const invites = await readInvitesAndCheckLimit(call);
   if (fields.dry_run) return { reply: { data: { dry_run: true, ...planInvitation(deps, fields) } } };

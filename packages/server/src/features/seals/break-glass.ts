@@ -12,6 +12,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
+import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
@@ -58,6 +59,7 @@ async function issueToken(
     );
   const seal = findLocalSealsUsedByCluster(configuration, autoSeals).find((used) => used.seal.name === name)?.seal;
   if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
+  requireTtlOutsideStep(host.getRequestTime(authorizedAt), breakGlassTokenTtlSeconds);
   const token = generateToken(randomBytes);
   try {
     // Encrypt the token before storing it, so that no root token is created if the seal fails.
