@@ -10,12 +10,14 @@ export class CliError extends Error {
   readonly status: number | undefined;
   /** The request field that the node rejected, if it named one. */
   readonly field: string | undefined;
+  /** The error's subcode, or an empty string. */
+  readonly subcode: string;
 
   constructor(
     exitCode: number,
     message: string,
     hint?: string,
-    response?: { readonly status: number; readonly field: string | undefined },
+    response?: { readonly status: number; readonly field: string | undefined; readonly subcode?: string },
   ) {
     super(message);
     this.name = 'CliError';
@@ -23,6 +25,7 @@ export class CliError extends Error {
     this.hint = hint;
     this.status = response?.status;
     this.field = response?.field;
+    this.subcode = response?.subcode ?? '';
   }
 }
 

@@ -36,7 +36,7 @@ export function buildRequestFailure(
           principalHint(request, status) ??
           serviceHint(request, status, subcode) ??
           refusalHint({ status, code, subcode }, settings)),
-    { status, field: field === '' ? undefined : field },
+    { status, subcode, field: field === '' ? undefined : field },
   );
 }
 
@@ -87,7 +87,7 @@ function refusalHint(
 ): string | undefined {
   if (status === 403) return denialHint(subcode, settings);
   if (subcode === 'clock-step')
-    return 'Compare the clocks with lockstep time accept -dry-run; see docs/operations/clock.md.';
+    return "On a node's machine, compare the clocks with lockstep time accept -f CLUSTER_FILE -dry-run. It needs no token; see docs/operations/clock.md.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
+import { leadSecondsMin } from '../doctor/time.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
@@ -94,6 +95,9 @@ function formatClocks(data: JsonObject): string {
 function formatOutcome(name: Correction, data: JsonObject, isDryRun: boolean): string {
   const { direction, relation, field, nextSteps } = corrections[name];
   const seconds = Number(data[field]);
+  const other = name === 'accept' ? 'rewind' : 'accept';
+  if (seconds === 0 && Math.abs(Number(data['lead_seconds'])) > leadSecondsMin)
+    return `The cluster time is ${corrections[other].relation} most voters' clocks. Nothing was changed. If these clocks are right, run lockstep time ${other}.\n`;
   if (seconds === 0)
     return `The cluster time is not ${relation} most voters' clocks. Nothing was changed. If these clocks are wrong, correct them first.\n`;
   return isDryRun

@@ -24,6 +24,9 @@ export function formatStatus(status: ContainmentStatus, limit: number): string {
         ? ''
         : `Spared: the secret IDs, orphan tokens and certificates that it issued until ${formatTime(one.spared_until)} UTC, and what derives from them`,
       dismissed.total === 0 ? '' : `Dismissed: ${formatCount(dismissed.total, 'item')}`,
+      status.review.items.some(({ kind }) => kind === 'service')
+        ? 'Confirm or delete the services under Review before you replace secrets, because a running service reads the new ones.'
+        : '',
     ]),
     formatLists(status, limit),
   ].join('');

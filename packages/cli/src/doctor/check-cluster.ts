@@ -62,11 +62,17 @@ export async function checkCluster(
     ];
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const fix = error.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
+    const fix = suggestFix(error);
     const failed = createProblemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
-    const time = error.status === 403 && nodeFindings === undefined ? await checkTimeWithoutToken(readLocalTime) : [];
+    const needsTime = error.subcode === 'clock-step' ? readLocalTime !== undefined : error.status === 403;
+    const time = needsTime && nodeFindings === undefined ? await checkTimeWithoutToken(readLocalTime) : [];
     return [...(nodeFindings ?? (await probeDirectly())).filter(({ level }) => level !== 'ok'), failed, ...time];
   }
+}
+
+function suggestFix({ subcode, hint }: CliError): string {
+  if (subcode === 'policy') return 'use a token with the policy for doctor   (docs/operations/troubleshooting.md)';
+  return hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
 }
 
 async function checkMembers(

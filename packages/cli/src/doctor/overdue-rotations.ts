@@ -33,6 +33,6 @@ export async function checkOverdueRotations(api: ApiClient): Promise<readonly Do
 function diagnoseOverdue({ path: subject, due_time: time, cause }: JsonObject): DoctorFinding {
   return createProblemFinding(
     `the rotation of ${formatPrintable(subject)} has been due since ${formatValue(time)}: ${formatPrintable(cause)}`,
-    'correct the cause; if no attempt is scheduled, rotate it by hand, which restarts its schedule',
+    'correct the cause, or run doctor again if the cluster has just resumed; if no attempt is scheduled, rotate it by hand, which restarts its schedule',
   );
 }

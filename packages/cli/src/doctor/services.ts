@@ -51,7 +51,9 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
   const hosts = await listHosts(api).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.status !== 403) throw error;
   });
-  const silent = hosts?.filter(({ state }) => state === 'silent') ?? [];
+  if (hosts === undefined)
+    return [createWarningFinding('the hosts were not checked', 'allow the token to read sys/hosts')];
+  const silent = hosts.filter(({ state }) => state === 'silent');
   const message = `${formatCount(silent.length, 'host')} stopped reporting, such as ${silent[0]?.name}`;
   return silent.length === 0 ? [] : [createWarningFinding(formatPrintable(message), 'lockstep host list')];
 }

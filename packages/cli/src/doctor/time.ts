@@ -6,7 +6,7 @@ import { formatValue } from '../output.ts';
 import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** The smallest difference that `lockstep time rewind` corrects, and that a node treats as a clock step. */
-const leadSecondsMin = 10;
+export const leadSecondsMin = 10;
 
 /** Derives findings from the field `time` of `sys/diagnostics`. Without a majority of the clocks, there are none. */
 export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFinding[] {

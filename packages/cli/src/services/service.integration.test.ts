@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
 import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
 import {
@@ -150,6 +151,19 @@ test('doctor warns until an owner has a record', async () => {
   await root.send('DELETE', 'sys/service-owners/shop');
 });
 
+test('doctor checks everything with its documented policy, and says if it cannot read the hosts', async () => {
+  const page = readFileSync(new URL('../../../../docs/operations/troubleshooting.md', import.meta.url), 'utf8');
+  const rules = /```hcl\n(.*?)```/s.exec(page)?.[1] ?? '';
+  const token = (await lockstep('token create -policy=doctor -field=token', root)).out.trim();
+  const runWith = async (text: string): Promise<string> => {
+    await root.write('sys/policies/acl/doctor', { policy: text });
+    return (await lockstep('doctor', root.as(token))).out;
+  };
+  expect(await runWith(rules)).not.toMatch(/checked|denied/);
+  expect(await runWith(rules.replace('sys/hosts', 'other'))).toContain('the hosts were not checked');
+  expect(await runWith(rules.replace('sys/seals', 'other'))).toContain('docs/operations/troubleshooting.md');
+});
+
 describe('compare', () => {
   let pipeline: Session;
   const listMissing = async (line: string, session = pipeline): Promise<readonly unknown[]> => {
@@ -263,7 +277,9 @@ test('contain names the services that it suspends first, and confirm resumes the
   expect((await run('contain', 'member-of-shop')).err).toMatch(
     /^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s,
   );
-  expect((await run('contain', '-yes member-of-shop')).out).toContain('Suspended services: shop-orders');
+  expect((await run('contain', '-yes member-of-shop')).out).toMatch(
+    /Suspended services: shop-orders.*before you replace secrets/s,
+  );
   expect((await run('service confirm', 'shop-orders')).err).toMatch(/github acme\/shop.*was not confirmed/s);
   await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
   expect(await run('service confirm', '-yes shop-orders')).toMatchObject({ code: 0 });
