@@ -59,7 +59,7 @@ describe.concurrent('a service that the principal placed', () => {
       expect(lists.replace.items).toContainEqual(expect.objectContaining({ path: secret, is_certain: true }));
     }
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
-    expect((await readCheck(bob)).steps.filter(({ result }) => result === 'failed')).toMatchObject([{ kind: 'place' }]);
+    expect((await readCheck(bob)).steps.filter(({ result }) => result === 'failed')).toMatchObject([{ kind: 'owner' }]);
     await expect(bob.write(`${path}/confirm`, { version: 2 })).rejects.toThrow('version');
     await expect(confirm(await admin.grant('stranger', manageServices))).rejects.toThrow('not a member');
     await confirm(bob);

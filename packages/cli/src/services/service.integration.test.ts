@@ -285,3 +285,10 @@ test('contain names the services that it suspends first, and confirm resumes the
   expect(await run('service confirm', '-yes shop-orders')).toMatchObject({ code: 0 });
   await logInAsJob(admin, 'shop-orders');
 });
+
+test('status and doctor show a suspended service', async () => {
+  await lockstep('contain -yes member-of-shop', root);
+  const [status, doctor] = [await lockstep('service status shop-orders', root), await lockstep('doctor', root)];
+  expect.soft(status.out).toContain('is suspended');
+  expect(doctor.out).toMatch(/service shop-orders.* is suspended/);
+});

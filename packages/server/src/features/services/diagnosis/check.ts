@@ -47,7 +47,9 @@ export async function checkService(
   const login = await resolveLogin(context);
   const unconfirmed = checkAuthors(host, call, service);
   const found = [
-    ...(unconfirmed === undefined ? [] : [{ kind: 'place', subject: service.name, ...unconfirmed } as const]),
+    ...(unconfirmed === undefined
+      ? []
+      : [{ kind: 'owner', subject: service.definition.owner, ...unconfirmed } as const]),
     ...checkOwner(context, drift),
     ...checkDerived(context, drift),
     ...(hosts === undefined ? [] : await checkPlace(context, hosts)),

@@ -12,6 +12,7 @@ import { isRevokedWithService } from '../../../request/service-tokens.ts';
 import { formatTime } from '../../access/reports/context.ts';
 import { type MemberFlush, readEvidence } from '../../access/uses/evidence.ts';
 import { iterateUsesOfCaller } from '../../access/uses/read-uses.ts';
+import { checkAuthors } from '../authorship.ts';
 import type { ServiceContext } from './context.ts';
 import { formatDenials, type MemberDenials } from './denials.ts';
 import { type GroupHost, listCallers, listGroupHosts } from './instances.ts';
@@ -37,6 +38,9 @@ export async function reportStatus(
 ): Promise<ServiceStatus> {
   const { host, scope, service } = context;
   const notes = new Set<string>();
+  const unconfirmed = checkAuthors(host, context.call, service);
+  if (unconfirmed !== undefined)
+    notes.add(`A confirmation is needed: ${unconfirmed.message}; ${unconfirmed.next_step}.`);
   const hosts = await listGroupHosts(context);
   if (!hosts.isComplete) notes.add(`Only the first ${scannedHostsMax} hosts of the group were read.`);
   const activities = await readActivities(context, notes);
