@@ -222,6 +222,18 @@ describe.concurrent('a service that keeps running', () => {
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
   });
 
+  test('loses its certificates once it gets an owner without a record', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await ann.write(path, stolen);
+    const serial = await issueCertificate(await logInAsThief(admin));
+    const { id } = (await operator.contain('ann')).containment;
+    await admin.write('identity/group/name/other', { policies: 'shop' });
+    await admin.write(path, { ...stolen, owner: 'other' });
+    expect((await operator.waitForScan(id)).suspended_services).toEqual([name]);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
   test.for(['moved', 'deleted'])('has its reads listed once it is %s instead of confirmed', async (how) => {
     const { admin, ann, bob, operator } = await createShop();
     await approve(admin, { github: { repository: '*', branch: 'main' } });
@@ -301,6 +313,8 @@ test.for(['ann', 'bob'] as const)(
     const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });
     await expect.poll(() => admin.as('').status('POST', 'auth/spiffe/login', { role: 'probe', jwt })).toBe(200);
     await members.ann.write(path, orders);
+    // The same subject reads again, which replaces the time of its earlier read.
+    await canRead(await logInAsJob(admin, name));
     expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
   },
 );

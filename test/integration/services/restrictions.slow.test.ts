@@ -4,7 +4,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
-import { createShopTenant, job, jobClaims, rule } from './team.fixture.ts';
+import { createShopTenant, job, jobClaims, logInAsJob, manageServices, rule } from './team.fixture.ts';
 
 let node: TestNode;
 let tenants = 0;
@@ -132,4 +132,78 @@ test('a new need does not override an appended deny rule with a wildcard', async
     const { text } = await team.call('POST', path, { ...inJob, env: { A: 'flat/shop/private/a' } });
     expect(text).toContain('an administrator has denied');
   }
+});
+
+test.each([
+  [policyPath, 'flat/shop/{{identity.entity.metadata.hidden}}/*'],
+  [policyPath, 'flat/shop/Private/*'],
+  ['sys/policies/acl/hosts-web', 'flat/shop/private/*'],
+])('a new need does not override the rule of %s that denies %s', async (object, pattern) => {
+  const { admin, team } = await createShop();
+  for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
+  await admin.write(object, { policy: String(await admin.read('data.policy', object)) + rule(pattern, 'deny') });
+  const { text } = await team.call('POST', path, { ...onHosts, env: { A: 'flat/shop/private/a' } });
+  expect(text).toContain('an administrator has denied');
+  await team.write(path, { ...onHosts, files });
+  await team.send('DELETE', path);
+});
+
+test.each(['login role', 'group'])("a new need does not override a deny rule of the service's %s", async (holder) => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  const id = await (await logInAsJob(admin, 'shop-orders')).read('data.entity_id', 'auth/token/lookup-self');
+  await admin.write('sys/policies/acl/limit', { policy: rule('flat/shop/private/*', 'deny') });
+  await (holder === 'group'
+    ? admin.write('identity/group/name/jobs', { policies: ['limit'], member_entity_ids: [id] })
+    : admin.write(loginRole, { token_policies: ['service/shop-orders', 'limit'] }));
+  const env = { A: 'flat/shop/private/a' };
+  expect((await team.call('POST', path, { ...inJob, env })).text).toContain('an administrator has denied');
+  await admin.write(path, { ...inJob, env });
+  await team.write(path, { ...inJob, env: { ...env, B: 'flat/shop/b' } });
+});
+
+test('a PKI role keeps its restrictions while the service names a stricter role', async () => {
+  const { admin, team } = await createShop();
+  const [object, restrictions] = ['pki/roles/service-shop-orders', { ttl: 600, max_ttl: 900, client_flag: false }];
+  await admin.write('pki/roles/strict', { allow_any_name: true, key_type: 'ec', ...restrictions, ttl: 60 });
+  await admin.write('sys/policies/acl/shop', { policy: manageServices + rule('pki/issue/*', 'update') });
+  const use = (role: string) =>
+    team.write(path, { ...inJob, files: { tls: { ...files.tls, from: `pki/issue/${role}` } } });
+  await use('web');
+  await admin.send('PATCH', object, restrictions);
+  for (const change of [() => use('strict'), () => team.write(path, inJob), () => team.send('DELETE', path)]) {
+    await use('strict');
+    await change();
+    await use('web');
+    expect(await admin.read('data', object)).toMatchObject(restrictions);
+  }
+  await admin.send('PATCH', object, { client_flag: true });
+  await use('web');
+  expect(await admin.read('data.client_flag', object)).toBe(true);
+  await use('strict');
+  await admin.send('DELETE', path);
+  await use('web');
+  expect(await admin.read('data.ttl', object)).toBe(3600);
+});
+
+test.each(['POST', 'DELETE'])("a move to hosts does not evade a %s of the service's SPIFFE role", async (method) => {
+  const { admin, team } = await createShop();
+  await team.write(path, inJob);
+  await admin.send(method, 'spiffe/role/service-shop-orders', method === 'POST' ? { ttl: 120 } : undefined);
+  for (const change of [() => undefined, () => team.send('DELETE', path)]) {
+    await change();
+    expect((await team.call('POST', path, onHosts)).text).toContain('an administrator has');
+  }
+  await admin.write(path, onHosts);
+  await team.write(path, { ...onHosts, files });
+});
+
+test.each([policyPath, 'spiffe/role/hosts-web'])('a write warns that it does not repair %s', async (object) => {
+  const { admin, team } = await createShop();
+  await team.write(path, onHosts);
+  await admin.send('DELETE', object);
+  for (const isDryRun of [true, false])
+    expect(await team.write(path, { ...onHosts, dry_run: isDryRun })).toMatchObject({
+      warnings: [expect.stringContaining(object)],
+    });
 });
