@@ -222,6 +222,25 @@ describe.concurrent('a service that keeps running', () => {
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
   });
 
+  test.for(['moved', 'deleted'])('does not regain its credentials if it is suspended, and then %s', async (how) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await admin.write('sys/service-owners/shop', { runs_on: [stolen.runs_on, onHosts.runs_on] });
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    const serial = await issueCertificate(service);
+    await admin.write('sys/policies/acl/default', { policy: rule('auth/token/*', 'read update') });
+    const orphan = admin.as(await service.writeFor('auth.client_token', 'auth/token/create-orphan'));
+    const { id } = (await operator.contain(ann.token)).containment;
+    await admin.write('sys/remount', { from: 'auth/jwt', to: 'auth/old' });
+    expect(await canRead(orphan)).toBe(false);
+    if (how === 'deleted') await bob.send('DELETE', path);
+    await bob.write(path, onHosts);
+    expect(await canRead(orphan)).toBe(false);
+    await operator.waitForScan(id);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    expect(await canRead(await logInOnHost(await enrollHost(admin, 'web-1', []), 'web', name))).toBe(true);
+  });
+
   test('loses its certificates once it gets an owner without a record', async () => {
     const { admin, ann, operator } = await createShop();
     await approve(admin, stolen.runs_on);
