@@ -241,6 +241,16 @@ describe.concurrent('a service that keeps running', () => {
     expect(await canRead(await logInOnHost(await enrollHost(admin, 'web-1', []), 'web', name))).toBe(true);
   });
 
+  test.for(['moved', 'deleted'])('loses its certificates although she has %s it', async (how) => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, { github: { repository: '*', branch: 'main' } });
+    await ann.write(path, stolen);
+    const serial = await issueCertificate(await logInAsThief(admin));
+    await (how === 'deleted' ? ann.send('DELETE', path) : ann.write(path, orders));
+    await operator.contain(ann.token);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
   test('loses its certificates once it gets an owner without a record', async () => {
     const { admin, ann, operator } = await createShop();
     await approve(admin, stolen.runs_on);
