@@ -1,7 +1,7 @@
 // A service's credentials derive from whoever chose its place. See "Services" in docs/design/containment.md.
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import type { NamespaceId } from '@lockstep/contract/ids';
-import { createLink, derivePrincipal, parsePrincipal, prependLinks } from '@lockstep/contract/provenance';
+import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ServiceDelivery } from '@lockstep/contract/service-reports';
@@ -16,16 +16,16 @@ import { findScope } from './scope.ts';
 type Reader = Pick<StateReader, 'state'>;
 
 /**
- * Returns the links that a new credential of a service inherits. Within an owner record, a link to the service replaces those of
- * its place. Nothing blocks that link, but {@link resolveServiceLinks} follows it.
+ * Returns the links that a new credential of a service inherits. Within an owner record, each link of its place is wrapped
+ * in a link to the service. Nothing blocks those, but {@link resolveServiceLinks} unwraps them.
  */
 export function listServiceLinks(host: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
-  const { name, placeLinks, definitionJson, loginMount } = service;
-  const reader = untrack(host);
-  const [scope, last] = [findScope(reader, namespace), placeLinks.at(-1)];
-  if (scope === undefined || last === undefined) return placeLinks;
-  if (!isWithinOwnerRecord(reader, scope, { definition: JSON.parse(definitionJson), loginMount })) return placeLinks;
-  return [{ ...createLink(derivePrincipal(namespace, 'service', name), last.timeMs), isHandedOver: true }];
+  const { name, placeLinks } = service;
+  if (placeLinks.length === 0 || !isApproved(host, namespace, service)) return placeLinks;
+  return placeLinks.map(({ principal, timeMs }) => ({
+    ...createLink(derivePrincipal(namespace, 'service', [name, getPlaceId(service), principal].join('@')), timeMs),
+    isHandedOver: true,
+  }));
 }
 
 /** Like {@link listServiceLinks}, for the service that has a SPIFFE ID. Any other ID has none. */
@@ -38,15 +38,21 @@ export function listSpiffeIdLinks(host: Reader, namespace: NamespaceId, spiffeId
   return spiffe?.id === spiffeId ? listServiceLinks(host, namespace, service) : [];
 }
 
-/** Adds the links of each place that lay within an owner record when a credential was issued, and no longer does. */
+/** Unwraps the links of each place that its service has left, or that no owner record covers and nobody has confirmed. */
 export function resolveServiceLinks(host: Reader, links: readonly Link[]): readonly Link[] {
-  const added = listLinkedServices(host, links).flatMap((one) => listServiceLinks(host, one.namespace, one.service));
-  return prependLinks(added, links);
+  return links.map((link) => {
+    const wrapped = parseWrappedLink(link);
+    return wrapped !== undefined && hasApprovalEnded(host, wrapped) ? wrapped.link : link;
+  });
 }
 
-/** Reports whether a containment refuses a link that {@link resolveServiceLinks} would add. */
+/** Reports whether a containment refuses a link that {@link resolveServiceLinks} would unwrap. */
 export function hasSuspendedServiceLink(host: Reader, links: readonly Link[]): boolean {
-  return listLinkedServices(host, links).some(({ namespace, service }) => isSuspended(host, namespace, service));
+  return links.some((link) => {
+    const wrapped = parseWrappedLink(link);
+    if (wrapped === undefined) return false;
+    return isBlocked(host.state(clusterMounts.token), () => [wrapped.link]) && hasApprovalEnded(host, wrapped);
+  });
 }
 
 export function isSuspended(host: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
@@ -66,18 +72,37 @@ function findService(host: Reader, namespace: NamespaceId, name: string): Servic
   return readServiceRecord(host.state(getNamespaceMounts(namespace).service), name);
 }
 
-/** Omits a service whose place has been changed or confirmed since the link was added. */
-function listLinkedServices(
-  host: Reader,
-  links: readonly Link[],
-): readonly { readonly namespace: NamespaceId; readonly service: ServiceRecord }[] {
-  return links.flatMap(({ principal, timeMs, isHandedOver }) => {
-    const linked = isHandedOver ? parsePrincipal(principal, 'service') : undefined;
-    if (linked === undefined) return [];
-    const service = findService(untrack(host), linked.namespace, linked.id);
-    return service?.placeLinks.at(-1)?.timeMs === timeMs ? { namespace: linked.namespace, service } : [];
-  });
+interface WrappedLink {
+  readonly namespace: NamespaceId;
+  readonly name: string;
+  readonly placeId: string;
+  readonly link: Link;
 }
+
+function parseWrappedLink(link: Link): WrappedLink | undefined {
+  const parsed = link.isHandedOver ? parsePrincipal(link.principal, 'service') : undefined;
+  if (parsed === undefined) return undefined;
+  const [name = '', placeId = '', ...principal] = parsed.id.split('@');
+  return { namespace: parsed.namespace, name, placeId, link: { ...link, principal: principal.join('@') } };
+}
+
+function hasApprovalEnded(host: Reader, { namespace, name, placeId, link }: WrappedLink): boolean {
+  const service = findService(untrack(host), namespace, name);
+  if (service === undefined || getPlaceId(service) !== placeId) return true;
+  const isConfirmed = !service.placeLinks.some(({ principal }) => principal === link.principal);
+  return !isConfirmed && !isApproved(host, namespace, service);
+}
+
+function isApproved(host: Reader, namespace: NamespaceId, { definitionJson, loginMount }: ServiceRecord): boolean {
+  const reader = untrack(host);
+  const scope = findScope(reader, namespace);
+  return (
+    scope !== undefined && isWithinOwnerRecord(reader, scope, { definition: JSON.parse(definitionJson), loginMount })
+  );
+}
+
+/** A move or a successor has another ID, and a confirmation keeps it. */
+const getPlaceId = ({ movedMs, createdMs }: ServiceRecord): string => (movedMs || createdMs).toString(36);
 
 const untrack = (host: Reader): Reader => ({
   state: (mount) => ignoreConflicts(host.state(mount), 'each use of a credential resolves its link to a service again'),

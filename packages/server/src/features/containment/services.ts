@@ -27,8 +27,6 @@ export class WrittenServices {
   readonly #selfApproved = new Set<NamespaceId>();
   /** The namespaces in which a merged use may stand for a write of any service. */
   readonly #merged = new Set<NamespaceId>();
-  /** The namespace IDs and names of the services that the principal deleted. A record of such a name is a successor. */
-  readonly #deleted = new Set<string>();
 
   constructor(host: StateReader, containment: Containment) {
     this.#host = host;
@@ -52,7 +50,6 @@ export class WrittenServices {
     const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#host.time.offsetMs);
     if (latestMs <= sparedUntilMs) return;
     const name = /^sys\/services\/([^/]+)/.exec(path)?.[1];
-    if (name !== undefined && capability === 'delete') this.#deleted.add(`${scope.id}/${name}`);
     if (!['create', 'update'].includes(capability)) return;
     const covers = (folder: string): boolean => isMerged && folder.startsWith(path);
     if (path.startsWith(getOwnerRecordPath('')) || covers(getOwnerRecordPath(''))) this.#selfApproved.add(scope.id);
@@ -71,9 +68,11 @@ export class WrittenServices {
     await this.#addMerged();
     for (const scope of [...this.#names.keys()].flatMap((id) => findScope(this.#host, id) ?? [])) {
       const exposed = await this.#selectExposed(scope, fromMs);
+      if (exposed.length === 0) continue;
       const names = new Set(exposed.map(({ name }) => name));
       for await (const caller of iterateCallers(this.#host, scope.id))
-        if (!skipped.has(caller.id)) yield* this.#scanCaller(scope, caller, names);
+        if (!skipped.has(caller.id) && listServiceNames(caller).some((name) => names.has(name)))
+          yield* iterateUsesOfCaller(this.#host, caller);
       yield* this.#scanMints(scope, new Set(exposed.flatMap(({ group }) => group ?? [])));
     }
   }
@@ -84,15 +83,18 @@ export class WrittenServices {
         for (const name of listServiceNames(caller)) this.#add({ id }, name);
   }
 
-  /** A use from before a service was created belongs to a deleted service of the same name. */
-  async *#scanCaller(scope: Scope, caller: UseCaller, exposed: ReadonlySet<string>): AsyncGenerator<Use> {
-    const names = listServiceNames(caller).filter((name) => this.#names.get(scope.id)?.has(name));
-    if (names.length === 0) return;
-    const state = getScanState(this.#host, scope.mounts.service);
-    const createdMs = Math.max(...names.map((name) => readServiceRecord(state, name)?.createdMs ?? 0));
-    const isExposed = names.some((name) => exposed.has(name));
-    for await (const use of iterateUsesOfCaller(this.#host, caller))
-      if (isExposed || use.lastMs + useResolutionMs < createdMs) yield use;
+  /** Returns the time of the last recorded deletion of each service's path, by any caller. The key of merged uses is `*`. */
+  async #findDeletions(scope: Scope): Promise<ReadonlyMap<string, number>> {
+    const times = new Map<string, number>();
+    for await (const { capability, path, isMerged, lastMs } of iterateUsesBelow(
+      this.#host,
+      scope,
+      getServicePath(''),
+    )) {
+      const key = isMerged ? '*' : path;
+      if (capability === 'delete') times.set(key, Math.max(times.get(key) ?? 0, lastMs + useResolutionMs));
+    }
+    return times;
   }
 
   async *#scanMints(scope: Scope, groups: ReadonlySet<string>): AsyncGenerator<Use> {
@@ -109,10 +111,17 @@ export class WrittenServices {
     scope: Scope,
     fromMs: number,
   ): Promise<readonly { readonly name: string; readonly group?: string }[]> {
+    const deletions = await this.#findDeletions(scope);
     const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
       const service = readServiceRecord(getScanState(this.#host, scope.mounts.service), name);
-      const isDeleted = service === undefined || this.#deleted.has(`${scope.id}/${name}`);
-      if (isDeleted || service.placeLinks.length === 0 || service.movedMs > Math.max(0, fromMs))
+      const deletedMs = Math.max(deletions.get(getServicePath(name)) ?? 0, deletions.get('*') ?? 0);
+      // A successor shares its callers with the deleted service, so their uses cannot be told apart.
+      const replacedMs = Math.min(deletedMs, service?.createdMs ?? 0);
+      if (
+        service === undefined ||
+        service.placeLinks.length === 0 ||
+        Math.max(service.movedMs, replacedMs) > Math.max(0, fromMs)
+      )
         return { name, group: '*' };
       if (!this.#isUnapproved(scope.id, service)) return [];
       const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
