@@ -2,10 +2,9 @@
 import { hash } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getObjectField, isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
-import { buildAcl } from '@lockstep/policy/acl';
+import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
 import { type DerivedObject, getCompleteData, isEmpty, listDifferentFields } from './derived-object.ts';
-import { getServicePolicyName } from './names.ts';
 
 export interface ObjectEdits {
   /** The edits that can only reduce access. `policy` has only the appended text, and `bound_claims` the added claims. */
@@ -85,23 +84,36 @@ function onlyDenies(text: string): boolean {
 }
 
 /**
- * Returns a path that a service's policy would newly allow, although an appended `deny` rule matches it. An exact rule takes
- * precedence over one with a wildcard.
+ * Returns a path that a derived policy would newly allow, although a `deny` rule with a wildcard matches it. The exact rule
+ * would take precedence. A template matches any value.
+ *
+ * @param attached - The other policies that an administrator has given to the policy's holder.
  */
 export function findOverriddenDenial(
-  { path, data }: DerivedObject,
+  { kind, data }: DerivedObject,
   restrictions: JsonObject,
   stored: JsonObject | undefined,
+  attached?: Acl,
 ): string | undefined {
-  if (!path.startsWith(`sys/policies/acl/${getServicePolicyName('')}`) || !('policy' in restrictions)) return undefined;
+  if (kind !== 'policy' || (attached === undefined && !('policy' in restrictions))) return undefined;
   const compile = ({ policy }: JsonObject = {}): readonly CompiledPolicy[] =>
     typeof policy === 'string' ? [compilePolicy(policy)] : [];
   const listPaths = (object: JsonObject | undefined): readonly string[] =>
-    compile(object).flatMap(({ rules }) => rules.map(({ pattern }) => pattern.text));
-  const known = new Set([...listPaths(stored), ...listPaths(restrictions)]);
-  const denials = buildAcl(compile(restrictions));
-  return listPaths(data).find(
-    (one) => !known.has(one) && !one.endsWith('/') && denials.findEffectiveRule(one) !== undefined,
+    compile(object).flatMap(({ rules }) => rules.flatMap(({ pattern, isDeny }) => (isDeny ? [] : pattern.text)));
+  const known = new Set(listPaths(stored));
+  const acls = [buildAcl(compile(restrictions)), attached].flatMap(
+    (acl) => acl?.forIdentity({ entity: undefined, groups: [], isPartial: true }).inLowerCase() ?? [],
+  );
+  const isOverridden = (path: string): boolean =>
+    acls.map((acl) => acl.findEffectiveRule(path)).some((rule) => rule?.isDeny === true && rule.pattern.text !== path);
+  return listPaths(data).find((path) => !known.has(path) && isOverridden(path.toLowerCase()));
+}
+
+/** Returns the restrictions that a PKI role does not show, because the role that it copies is at least as strict. */
+export function selectHiddenRestrictions({ kind, data }: DerivedObject, restrictions: JsonObject): JsonObject {
+  if (kind !== 'pki-role') return {};
+  return Object.fromEntries(
+    Object.entries(restrictions).filter(([name, value]) => !isStricter(name, value, data[name])),
   );
 }
 

@@ -2,6 +2,7 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
 import { type DerivedObject, getCompleteData, listEditedFields } from '@lockstep/service/derived-object';
 import {
   deletion,
@@ -9,15 +10,17 @@ import {
   findOverriddenDenial,
   formatBaseline,
   listForeignRestrictions,
+  noEdits,
   type ObjectEdits,
   restrictObject,
+  selectHiddenRestrictions,
 } from '@lockstep/service/object-edits';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Scope } from '../../request/scope.ts';
 import type { NestedRequests } from './nested-requests.ts';
-import { getEditsKey, retainEdits, takeRetainedEdits } from './retained-edits.ts';
+import { getEditsKey, readRetainedEdits, retainEdits, storeRetainedEdits } from './retained-edits.ts';
 
 /** Builds the error for an object that cannot be written. `rule` starts with "needs". */
 export type ObjectRefusal = (object: DerivedObject, rule: string) => LockstepError;
@@ -26,6 +29,8 @@ export interface ReconcileOptions {
   readonly refuse: ObjectRefusal;
   /** True if the service gets another place or owner, to which an edit must not pass. */
   readonly isTransfer?: boolean;
+  /** The other policies of the service's tokens, whose `deny` rules a new need must not override. */
+  readonly attached?: Acl | undefined;
 }
 
 /**
@@ -40,7 +45,7 @@ export async function reconcileObjects(
   requests: NestedRequests,
   objects: readonly DerivedObject[],
   owned: readonly DerivedReference[],
-  { refuse, isTransfer = false }: ReconcileOptions,
+  { refuse, isTransfer = false, attached }: ReconcileOptions,
 ): Promise<readonly DerivedReference[]> {
   const references = objects.map((object) => toReference(requests, object));
   const obsolete = owned.filter((old) => !references.some((reference) => isSameObject(reference, old)));
@@ -50,13 +55,22 @@ export async function reconcileObjects(
     if (stored !== undefined && old === undefined)
       throw refuse(object, `needs to create ${object.path}, which already exists; delete it, or choose another name`);
     const key = getEditsKey(requests, toReference(requests, object));
-    const edits = old ? findStoredEdits(old, stored, object) : (deleted.get(key) ?? takeRetainedEdits(requests, key));
+    const edits = old
+      ? readEdits(requests, old, stored, object)
+      : (deleted.get(key) ?? readRetainedEdits(requests, key));
     deleted.delete(key);
-    const lost = requests.call.caller?.hasSudo === true ? undefined : describeLostEdits(object, edits, stored);
+    const lost =
+      requests.call.caller?.hasSudo === true ? undefined : describeLostEdits(object, edits, stored, attached);
     if (lost !== undefined) {
-      if (!isTransfer && old?.copyJson === formatBaseline(object)) continue;
-      throw refuse(object, `needs to write ${object.path}, ${lost}; only a request with sudo undoes that`);
+      const problem = `${object.path}, ${lost}; only a request with sudo undoes that`;
+      if (isTransfer || old?.copyJson !== formatBaseline(object)) throw refuse(object, `needs to write ${problem}`);
+      requests.warnings.push(`the request does not write ${problem}`);
+      continue;
     }
+    storeRetainedEdits(requests, key, {
+      ...noEdits,
+      restrictions: selectHiddenRestrictions(object, edits.restrictions),
+    });
     const restricted = restrictObject(object, edits.restrictions);
     if (stored !== undefined && listEditedFields(restricted, stored).length === 0) continue;
     await requests.write(object.path, getCompleteData(restricted)).catch((error: unknown) => {
@@ -69,16 +83,17 @@ export async function reconcileObjects(
 }
 
 /** Returns a clause about the edits that writing an object would undo, if there are any. */
-function describeLostEdits(
+export function describeLostEdits(
   object: DerivedObject,
   { restrictions, otherFields, isDeleted }: ObjectEdits,
   stored: JsonObject | undefined,
+  attached?: Acl,
 ): string | undefined {
   if (isDeleted) return 'which an administrator has deleted';
   const fields = [...otherFields, ...listForeignRestrictions(object, restrictions)];
   if (fields.length > 0) return `which an administrator has edited in ${fields.join(', ')}`;
-  const denied = findOverriddenDenial(object, restrictions, stored);
-  return denied && `in which an administrator has denied "${denied}"`;
+  const denied = findOverriddenDenial(object, restrictions, stored, attached);
+  return denied && `although an administrator has denied "${denied}"`;
 }
 
 /** Deletes the objects that still exist, wherever their mounts have moved, and retains their edits. */
@@ -95,10 +110,22 @@ async function removeObjects(
   for (const reference of references)
     for (const path of listDerivedPaths(requests.host, requests.scope, [reference])) {
       const stored = await requests.read(path);
-      deleted.set(getEditsKey(requests, reference), findStoredEdits(reference, stored));
+      deleted.set(getEditsKey(requests, reference), readEdits(requests, reference, stored));
       if (stored !== undefined) await requests.delete(path);
     }
   return deleted;
+}
+
+/** Like {@link findStoredEdits}, with the restrictions that the object does not show. */
+function readEdits(
+  requests: NestedRequests,
+  reference: DerivedReference,
+  stored: JsonObject | undefined,
+  object?: DerivedObject,
+): ObjectEdits {
+  const edits = findStoredEdits(reference, stored, object);
+  const { restrictions } = readRetainedEdits(requests, getEditsKey(requests, reference));
+  return { ...edits, restrictions: { ...restrictions, ...edits.restrictions } };
 }
 
 /** A reference of an older build has no baseline. Only restrictions can then be told from a change of the definition. */

@@ -21,7 +21,7 @@ import {
 } from '@lockstep/service/names';
 import { type HostGroup, type ServiceFact, serviceFacts } from '../../apply/services/facts.generated.ts';
 import { readHostGroup, readServiceRecord } from '../../apply/services/records.ts';
-import { deleteObjects, findOwned, findStoredEdits, reconcileObjects } from './derived-objects.ts';
+import { deleteObjects, describeLostEdits, findOwned, findStoredEdits, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
 import type { NestedRequests } from './nested-requests.ts';
 
@@ -65,7 +65,7 @@ export async function removeHostedService(requests: NestedRequests, name: string
   const writable: DerivedObject[] = [];
   for (const object of owned) {
     const [old, stored] = [findOwned(requests, object, group.derived), await requests.read(object.path)];
-    if (old === undefined || (stored !== undefined && findStoredEdits(old, stored).otherFields.length === 0))
+    if (old === undefined || describeLostEdits(object, findStoredEdits(old, stored), stored) === undefined)
       writable.push(object);
     else if (
       stored === undefined ||

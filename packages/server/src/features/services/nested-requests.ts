@@ -33,6 +33,8 @@ export class NestedRequests {
   readonly host: Host;
   readonly call: Call;
   readonly scope: Scope;
+  /** Warnings for the reply of the enclosing request. */
+  readonly warnings: string[] = [];
   readonly #facts: ParentFact[] = [];
   readonly #changes: Change[] = [];
   readonly #written = new Map<MountId, Map<string, Uint8Array | undefined>>();

@@ -30,6 +30,18 @@ export async function buildRescans(host: Reader, call: Call, service: ServiceRec
   return buildFacts(host, call, service.placeLinks, { isListed });
 }
 
+/** Repeats the scans if a write suspends a service, because no record of its new owner covers the place. */
+export function buildSuspensionRescans(
+  host: Reader,
+  call: Call,
+  before: ServiceRecord | undefined,
+  after: ServiceRecord,
+): readonly ParentFact[] {
+  const { id } = call.namespace;
+  if (before === undefined || !isSuspended(host, id, after) || isSuspended(host, id, before)) return [];
+  return buildFacts(host, call, after.placeLinks, { isListed: false });
+}
+
 /**
  * Repeats the scans of the containments whose services are suspended by a change of an owner record.
  *

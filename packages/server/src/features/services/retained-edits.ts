@@ -1,4 +1,4 @@
-// Keeps an administrator's edits of a derived object while the object does not exist, so that deleting it lifts none.
+// Keeps an administrator's edits of a derived object while the object does not exist or does not show them.
 import { isDeepStrictEqual } from 'node:util';
 import { serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -16,19 +16,19 @@ export function getEditsKey({ host, scope }: NestedRequests, { mount, path }: De
 
 /** Stores the edits of a deleted object. A deletion with `sudo` discards them. */
 export function retainEdits(requests: NestedRequests, key: string, edits: ObjectEdits): void {
-  const { caller, factVersion } = requests.call;
-  if (caller?.hasSudo !== true && factVersion >= serviceOwnerFactVersion && !isDeepStrictEqual(edits, noEdits))
-    record(requests, key, JSON.stringify(edits));
+  storeRetainedEdits(requests, key, requests.call.caller?.hasSudo === true ? noEdits : edits);
 }
 
-/** Returns and removes the stored edits, for an object that is created again. */
-export function takeRetainedEdits(requests: NestedRequests, key: string): ObjectEdits {
-  const stored = requests.host.state(requests.scope.mounts.service).get(retainedEditsPrefix + key);
-  if (stored === undefined) return noEdits;
-  record(requests, key, '');
-  return JSON.parse(Buffer.from(stored).toString());
+/** Returns the edits that were stored before this request. */
+export function readRetainedEdits({ host, scope }: NestedRequests, key: string): ObjectEdits {
+  const stored = host.state(scope.mounts.service).get(retainedEditsPrefix + key);
+  return stored === undefined ? noEdits : JSON.parse(Buffer.from(stored).toString());
 }
 
-function record(requests: NestedRequests, key: string, editsJson: string): void {
+/** Replaces the stored edits. Records nothing if they are unchanged. */
+export function storeRetainedEdits(requests: NestedRequests, key: string, edits: ObjectEdits): void {
+  if (requests.call.factVersion < serviceOwnerFactVersion || isDeepStrictEqual(edits, readRetainedEdits(requests, key)))
+    return;
+  const editsJson = isDeepStrictEqual(edits, noEdits) ? '' : JSON.stringify(edits);
   requests.record(requests.scope.mounts.service, serviceFacts.encode({ type: 'editsRetained', key, editsJson }));
 }

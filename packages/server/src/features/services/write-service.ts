@@ -4,6 +4,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
 import { expectBelow } from '@lockstep/contract/read-set';
 import type { ServiceDryRun } from '@lockstep/contract/service-reports';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
@@ -21,11 +22,12 @@ import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from './nested-requests.ts';
+import { discardSpiffeRoleEdits, findAttachedAcl } from './outside-restrictions.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
 import { isSuspended } from '../../request/service-links.ts';
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
-import { buildRescans } from './rescans.ts';
+import { buildRescans, buildSuspensionRescans } from './rescans.ts';
 import { requireUneditedEntities } from './service-entity.ts';
 
 /**
@@ -54,25 +56,24 @@ export async function writeService(
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
   const expansion = await expandIfAllowed(requests, service);
-  const isTransfer = await checkTransfer(requests, { ...service, ...expansion }, before);
-  const derived = await reconcileObjects(requests, expansion.objects, before?.derived ?? [], {
-    refuse: ({ keyPath }, rule) => new ServiceError(name, keyPath, rule, 'failed-precondition'),
-    isTransfer,
-  });
+  const derived = await writeObjects(requests, { ...service, ...expansion }, before);
   await updateHostGroups(requests, service, expansion, before);
   if (isDryRun) {
     const objects = expansion.objects.map(({ path, data }) => ({ path, data }));
-    return { reply: { data: { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun } };
+    return {
+      reply: buildReply(requests, { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun),
+    };
   }
   const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
   const content = { ...buildRecord(requests, service, expansion, before), derived };
   const record = { ...content, ...recordAuthor(call, before, { ...content, hasMoved }) };
   const finding = checkAuthors(host, call, record);
-  const reply = {
-    data: formatService(host, requests.scope, toStoredService(record)),
-    ...(finding && { warnings: [`${finding.message}; ${finding.next_step}`] }),
-  };
-  const parentFacts = [...(hasMoved ? await buildRescans(host, call, before) : []), ...(await requests.finish())];
+  if (finding !== undefined) requests.warnings.push(`${finding.message}; ${finding.next_step}`);
+  const reply = buildReply(requests, formatService(host, requests.scope, toStoredService(record)));
+  const rescans = hasMoved
+    ? await buildRescans(host, call, before)
+    : buildSuspensionRescans(host, call, before, record);
+  const parentFacts = [...rescans, ...(await requests.finish())];
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
@@ -148,6 +149,20 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   return expandService(service, await loadEnvironment(requests, needs));
 }
 
+async function writeObjects(
+  requests: NestedRequests,
+  service: ParsedService & ServiceExpansion,
+  before: StoredService | undefined,
+): Promise<ServiceRecord['derived']> {
+  const isTransfer = await checkTransfer(requests, service, before);
+  await discardSpiffeRoleEdits(requests, service, before);
+  return await reconcileObjects(requests, service.objects, before?.derived ?? [], {
+    refuse: ({ keyPath }, rule) => new ServiceError(service.name, keyPath, rule, 'failed-precondition'),
+    isTransfer,
+    attached: before && (await findAttachedAcl(requests, before)),
+  });
+}
+
 /** Reports whether a write gives a service's name to a new owner, place or entity. Throws if the caller may not do that. */
 async function checkTransfer(
   { host, call, scope }: NestedRequests,
@@ -202,6 +217,9 @@ function buildRecord(
     loginMount,
   };
 }
+
+const buildReply = ({ warnings }: NestedRequests, data: JsonObject): Decision<ServiceFact>['reply'] =>
+  warnings.length === 0 ? { data } : { data, warnings };
 
 const buildRevocation = ({ name, loginMount }: ServiceRecord): ServiceFact => ({
   type: 'serviceTokensRevoked',
