@@ -222,6 +222,47 @@ describe.concurrent('a service that keeps running', () => {
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
   });
 
+  test.for(['moved', 'deleted'])('does not regain its credentials if it is suspended, and then %s', async (how) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await admin.write('sys/service-owners/shop', { runs_on: [stolen.runs_on, onHosts.runs_on] });
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    const serial = await issueCertificate(service);
+    await admin.write('sys/policies/acl/default', { policy: rule('auth/token/*', 'read update') });
+    const orphan = admin.as(await service.writeFor('auth.client_token', 'auth/token/create-orphan'));
+    const { id } = (await operator.contain(ann.token)).containment;
+    await admin.write('sys/remount', { from: 'auth/jwt', to: 'auth/old' });
+    expect(await canRead(orphan)).toBe(false);
+    if (how === 'deleted') await bob.send('DELETE', path);
+    await bob.write(path, onHosts);
+    expect(await canRead(orphan)).toBe(false);
+    await operator.waitForScan(id);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    expect(await canRead(await logInOnHost(await enrollHost(admin, 'web-1', []), 'web', name))).toBe(true);
+  });
+
+  test.for(['moved', 'deleted'])('loses its certificates although she has %s it', async (how) => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, { github: { repository: '*', branch: 'main' } });
+    await ann.write(path, stolen);
+    const serial = await issueCertificate(await logInAsThief(admin));
+    await (how === 'deleted' ? ann.send('DELETE', path) : ann.write(path, orders));
+    await operator.contain(ann.token);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
+  test('loses its certificates once it gets an owner without a record', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await ann.write(path, stolen);
+    const serial = await issueCertificate(await logInAsThief(admin));
+    const { id } = (await operator.contain('ann')).containment;
+    await admin.write('identity/group/name/other', { policies: 'shop' });
+    await admin.write(path, { ...stolen, owner: 'other' });
+    expect((await operator.waitForScan(id)).suspended_services).toEqual([name]);
+    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
   test.for(['moved', 'deleted'])('has its reads listed once it is %s instead of confirmed', async (how) => {
     const { admin, ann, bob, operator } = await createShop();
     await approve(admin, { github: { repository: '*', branch: 'main' } });
@@ -301,6 +342,8 @@ test.for(['ann', 'bob'] as const)(
     const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });
     await expect.poll(() => admin.as('').status('POST', 'auth/spiffe/login', { role: 'probe', jwt })).toBe(200);
     await members.ann.write(path, orders);
+    // The same subject reads again, which replaces the time of its earlier read.
+    await canRead(await logInAsJob(admin, name));
     expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
   },
 );
