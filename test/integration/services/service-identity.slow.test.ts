@@ -270,3 +270,14 @@ test.each([inJob, onHosts])("a service's token is refused while its subject or h
     expect(await service.status('GET', path)).toBe(disabled ? 403 : 200);
   }
 });
+
+test("a service's token is refused after its subject is merged into a disabled entity", async () => {
+  const { admin, team } = await createShop();
+  await admin.write('auth/jwt/role/infra', infraRole);
+  await team.write(path, inJob);
+  const service = await logInAsJob(admin, 'shop-orders');
+  const subject = await readEntityId(await logInWithJwt(admin, 'infra', {}));
+  const target = await admin.writeFor('data.id', 'identity/entity', { disabled: true });
+  await admin.write('identity/entity/merge', { from_entity_ids: [subject], to_entity_id: target });
+  expect(await service.status('GET', path)).toBe(403);
+});

@@ -4,7 +4,7 @@ import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { deriveLoginPrincipal, toLinkedEntities } from '@lockstep/auth/token/links';
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
-import type { NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId } from '@lockstep/contract/ids';
 import { getServicePolicyName, serviceRolePrefix } from '@lockstep/service/names';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { readRevokedMs } from '../apply/services/records.ts';
@@ -18,13 +18,14 @@ export function isRevokedWithService(host: Reader, token: Token): boolean {
   return revokedMs !== undefined && token.createdMs <= revokedMs;
 }
 
-/** Reports whether the entity of the job, service account or host that obtained a service's token is disabled. */
+/** Reports whether the entity of the job, service account or host that obtained a service's token is disabled, deleted or merged. */
 export function hasDisabledSubject(host: Reader, token: Token): boolean {
   if (findServiceName(token.loginRole, token.policies) === undefined) return false;
-  const state = host.state(getNamespaceMounts(getTokenNamespace(token)).identity);
   return toLinkedEntities(token.links).some(
-    ({ entityId, isHandedOver }) =>
-      !isHandedOver && entityId !== token.entityId && readEntity(state, entityId)?.isDisabled === true,
+    ({ entityId, namespace, isHandedOver }) =>
+      !isHandedOver &&
+      entityId !== token.entityId &&
+      readEntity(host.state(getNamespaceMounts(NamespaceId(namespace)).identity), entityId)?.isDisabled !== false,
   );
 }
 
