@@ -121,6 +121,16 @@ it('does not parse document type declarations, for each of which the SDK scans t
   await expect(mount.request('read', 'sts/a')).rejects.toMatchObject({ code: 'unavailable' });
 });
 
+it('does not parse a flood of ampersands, each of which is expensive for the SDK', async () => {
+  const credentials = '<AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>';
+  const result = `<AssumeRoleResult><Credentials>${credentials}</Credentials></AssumeRoleResult>`;
+  const body = `<AssumeRoleResponse><a>${'&'.repeat(200_000)}</a>${result}</AssumeRoleResponse>`;
+  const mount = openMount({ fetch: () => Promise.resolve(new Response(body)) });
+  await mount.request('write', 'config/root', { ...key, sts_endpoint: 'http://127.0.0.1:1', max_retries: 0 });
+  await mount.request('write', 'roles/a', { credential_type: 'assumed_role', role_arns: 'arn:aws:iam::1:role/a' });
+  await expect(mount.request('read', 'sts/a')).rejects.toThrow('did not return a valid response');
+});
+
 it('refuses a static role until the take-over, which could give its user a second role', async () => {
   const mount = openMount({ options: { awaits_take_over: 'true' } });
   await mount.request('write', 'config/root', key);

@@ -105,3 +105,10 @@ it("never replaces the caller's socket", async () => {
   await expect(sendRequest(url, { ...get, socket })).rejects.toThrow('connection closed');
   expect(closes).toHaveLength(1);
 });
+
+it("limits the framing on a caller's socket", async () => {
+  const { url } = await serve((socket) => socket.write('HTTP/1.1 102 x\r\n\r\n'.repeat(50_000) + ok));
+  const socket = connect(Number(url.port), '127.0.0.1');
+  await once(socket, 'connect');
+  await expect(sendRequest(url, { ...get, socket })).rejects.toThrow(ResponseTooLargeError);
+});

@@ -56,14 +56,15 @@ const readers = {
   impossible: () => undefined,
 };
 
-/** A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and only its writes record a fact. */
+/** A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and its reads record no fact. */
 function createProbeMount(host: Host): Host['features']['mounts'] {
   const fact = { type: 'valueStored', tokenId: 'probe', path: 'written', value: Buffer.from('{}') } as const;
-  const routes = (['read', 'write'] as const).map((operation) =>
+  const routes = (['read', 'write', 'delete'] as const).map((operation) =>
     createRouteFactory<CubbyholeFact>()({
       operation,
       path: ':reader',
       summary: 'Read a key',
+      isPriority: operation === 'delete',
       fields: { reader: textField({ description: 'Name of the reader', required: true }) },
       handle: async (call, { reader }) => {
         await setImmediate();
@@ -71,7 +72,7 @@ function createProbeMount(host: Host): Host['features']['mounts'] {
         if (++runCount === 1) await interrupt?.();
         await onEachRun?.();
         const expects = reader === 'impossible' ? [{ kind: 'unchanged', key: 'missing', version: 1 } as const] : [];
-        return { facts: operation === 'write' ? [fact] : [], expects, reply: {} };
+        return { facts: operation === 'read' ? [] : [fact], expects, reply: {} };
       },
     }),
   );
@@ -225,6 +226,25 @@ describe('a request that keeps conflicting', () => {
       const errors = await queueRenewals(32, client.signal);
       client.abort();
       await expect.poll(() => errors.length, { timeout: 3_000 }).toBeGreaterThan(16);
+    });
+
+    // The deletions of different services compete for one key.
+    test('stays after a disconnect if it revokes access, up to a limit', async () => {
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+      const key = { mount: rootNamespaceMounts.policy, key: policyStorageKey('read') };
+      const address = { tenant: rootNamespace, route: 'delete :reader', ...key };
+      node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+      interruptEachRun(writePolicy);
+      const clients = Array.from({ length: 70 }, () => new AbortController());
+      const results = Promise.allSettled(
+        clients.map(({ signal }) => node.send({ operation: 'delete', path: 'probe/other', token: rootToken, signal })),
+      );
+      await expect.poll(() => node.host.conflicts.countWaiting(address)).toBe(clients.length);
+      onEachRun = undefined;
+      for (const client of clients) client.abort();
+      end();
+      expect((await results).filter(({ status }) => status === 'fulfilled')).toHaveLength(64);
+      await expect.poll(listReservations).toEqual([]);
     });
 
     test("is not refused because of another client's long queue", async () => {

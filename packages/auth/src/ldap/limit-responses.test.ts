@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { inspect } from 'node:util';
 import { tryEngine } from '@lockstep/contract/try-engine';
+import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { expect, onTestFinished, test } from 'vitest';
 import { withLdapConnection } from './directory.ts';
 import { ldap } from './engine.ts';
 import { ldapConfigCodec } from './facts.generated.ts';
+import { renderFilter } from './filter.ts';
 import { groupsPerUserMax } from './limits.ts';
 
 const encode = (tag: string, content: string): string =>
@@ -49,4 +51,27 @@ test('accepts the largest number of groups', async () => {
   const config = { ...ldapConfigCodec.initial, urls: [url] };
   const { searchEntries } = await withLdapConnection(call, config, (directory) => directory.search('dc=test'));
   expect(searchEntries).toHaveLength(groupsPerUserMax);
+});
+
+async function search(dns: readonly string[], network = createTestNetwork('127.0.0.1/32')): Promise<string> {
+  const entries = dns.map((dn) => encode('64', `${encode('04', Buffer.from(dn).toString('hex'))}3000`));
+  const messages = [...entries, encode('65', '0a010004000400')].map((body) => encode('30', `020102${body}`));
+  const config = { ...ldapConfigCodec.initial, urls: [await serve(messages.join(''))] };
+  const call = tryEngine(ldap, { random: randomBytes, network }).call();
+  return await withLdapConnection(call, config, (directory) => directory.search('dc=test')).then(() => 'ok', inspect);
+}
+
+test('rejects a long name, because V8 hashes such a string by its length alone', async () => {
+  expect(await search(['a'.repeat(16_400)])).toContain('a value exceeds');
+});
+
+test("limits the sum of a tenant's large responses", async () => {
+  const network = createTestNetwork('127.0.0.1/32');
+  const dns = Array.from({ length: 2_000 }, () => 'a'.repeat(4_000));
+  expect(await search(dns, network)).toBe('ok');
+  expect((await Promise.all(Array.from({ length: 12 }, () => search(dns, network)))).join()).toContain('too much data');
+});
+
+test('does not multiply a long DN in a filter', () => {
+  expect(() => renderFilter(`(a=${'{{.UserDN}}'.repeat(90)})`, { UserDN: '('.repeat(4_000) })).toThrow('filter');
 });

@@ -1,17 +1,22 @@
+import { createHook } from 'node:async_hooks';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { tryEngine } from '@lockstep/contract/try-engine';
+import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { expect, onTestFinished, test } from 'vitest';
 import { database } from '../engine.ts';
+
+const createNetwork = () => createTestNetwork('127.0.0.1/32');
 
 /** Verifies a connection to a server that sends `greeting`, and then one response for each request. The last repeats. */
 async function verify(
   kind: 'postgresql' | 'mysql',
   greeting: string,
   responses: readonly (string | ((request: string) => string))[],
+  network = createNetwork(),
 ): Promise<unknown> {
   const server = createServer((socket) => {
     let at = 0;
@@ -25,7 +30,7 @@ async function verify(
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const engine = tryEngine(database, { random: randomBytes });
+  const engine = tryEngine(database, { random: randomBytes, network });
   onTestFinished(engine.close);
   const login = '{{username}}:{{password}}';
   const connection_url =
@@ -39,7 +44,7 @@ const encodeInteger = (value: number, bytes: number): string =>
 const encodeMessage = (type: string, body: string): string => type + encodeInteger(body.length + 4, 4) + body;
 const names = Array.from({ length: 200 }, (_, at) => String(100 + at));
 
-function verifyPostgresql(typeOid: number, rows: string): Promise<unknown> {
+function verifyPostgresql(typeOid: number, rows: string, network = createNetwork()): Promise<unknown> {
   const columns = names.map((name) => `${name}${'\0'.repeat(7)}${encodeInteger(typeOid, 4)}${'\0'.repeat(8)}`);
   const ready = encodeMessage('Z', 'I');
   const description = encodeMessage('T', encodeInteger(columns.length, 2) + columns.join(''));
@@ -47,7 +52,7 @@ function verifyPostgresql(typeOid: number, rows: string): Promise<unknown> {
     encodeMessage('R', '\0\0\0\0') + ready,
     description + rows + encodeMessage('C', 'SELECT 1\0') + ready,
     ready,
-  ]);
+  ], network);
 }
 
 test('rejects a small PostgreSQL response with many columns and many empty rows', async () => {
@@ -85,6 +90,39 @@ test('does not parse a long PostgreSQL array', async () => {
   const array = `{${'{}'.repeat(100_000)}}`;
   const row = encodeMessage('D', `\0\x01${encodeInteger(array.length, 4)}${array}`);
   await expect(verifyPostgresql(1009, row)).rejects.toThrow('array');
+});
+
+test('counts the elements of many short PostgreSQL arrays', async () => {
+  const array = `{${'{}'.repeat(60_000)}}`;
+  const row = encodeMessage('D', `\0\x01${encodeInteger(array.length, 4)}${array}`);
+  await expect(verifyPostgresql(1009, row.repeat(5))).rejects.toThrow('values');
+});
+
+test("limits the sum of a tenant's large results, but not its small ones", async () => {
+  const network = createNetwork();
+  const rows = encodeMessage('D', '\0\0').repeat(1_200);
+  await verifyPostgresql(25, rows, network);
+  const results = await Promise.all(Array.from({ length: 20 }, () => verifyPostgresql(25, rows, network).then(() => '', String)));
+  expect(results.join()).toContain('too much data');
+  await verifyPostgresql(25, '', network);
+});
+
+test("derives a tenant's SCRAM keys one at a time, because disk writes use the same threads", async () => {
+  const running = new Set<number>();
+  let runningMax = 0;
+  const hook = createHook({
+    init: (id, type) => {
+      if (type === 'PBKDF2REQUEST') runningMax = Math.max(runningMax, running.add(id).size);
+    },
+    before: (id) => void running.delete(id),
+  }).enable();
+  onTestFinished(() => void hook.disable());
+  const challenge = (request: string): string =>
+    encodeMessage('R', `\0\0\0\x0br=${request.split(',r=')[1]}x,s=c2FsdA==,i=50000`);
+  const responses = [encodeMessage('R', '\0\0\0\x0aSCRAM-SHA-256\0\0'), challenge, encodeMessage('E', 'Mwrong\0\0')];
+  const network = createNetwork();
+  await Promise.all(Array.from({ length: 4 }, () => expect(verify('postgresql', '', responses, network)).rejects.toThrow('wrong')));
+  expect(runningMax).toBe(1);
 });
 
 const encodePackets = (first: number, bodies: readonly string[]): string =>
@@ -137,4 +175,10 @@ test('rejects a MySQL response with a million values', async () => {
   const result = encodePackets(1, [String.fromCharCode(names.length), ...columns, eof, ...rows, eof]);
   const responses = [encodePackets(2, [ok]), result, encodePackets(1, [ok])];
   await expect(verify('mysql', encodePackets(0, [greeting]), responses)).rejects.toThrow('values');
+});
+
+test('does not parse a MySQL geometry, which can hold millions of arrays', async () => {
+  const column = '\x03def\0\0\0\x01a\0\x0c\x21\0\0\0\0\0\xff\0\0\0\0\0';
+  const result = encodePackets(1, ['\x01', column, eof, '\x0d\0\0\0\0\x01\x03\0\0\0\0\0\0\0', eof]);
+  await expect(verifyMysql(encodePackets(2, [ok]), result)).rejects.toThrow('GEOMETRY');
 });
