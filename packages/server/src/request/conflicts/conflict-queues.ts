@@ -3,7 +3,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { MountKey } from '../../apply/reservations.ts';
 import type { DeadlineTracker } from '../../apply/wait.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
-import { queuedRequestsPerTenantMax, reservationUseMs } from './limits.ts';
+import { abandonedRequestsPerTenantMax, queuedRequestsPerTenantMax, reservationUseMs } from './limits.ts';
 import { ReservationClient, type ReservationHost } from './reservation-client.ts';
 
 /** Selects a queue. Each route has its own, so that a route's backlog does not delay the requests of another. */
@@ -19,6 +19,8 @@ export interface QueuedRequest {
   readonly isRepeat: boolean;
   /** Starts the turn, under the reservation with this sequence number if there is one. Resolves when the turn ends. */
   readonly start: (sequence: number | undefined) => Promise<void>;
+  /** Set once the request waits without a client. */
+  isAbandoned?: boolean;
   readonly fail: (error: unknown) => void;
 }
 
@@ -66,6 +68,15 @@ export class ConflictQueues {
         'rate-limited',
         'too many requests wait to change the same objects; nothing was changed, send fewer at once',
       );
+  }
+
+  /** Marks a queued request as abandoned by its client. Returns false if the tenant has too many of those. */
+  tryKeepAbandoned(tenant: string, request: QueuedRequest): boolean {
+    let count = 0;
+    for (const queue of this.#queues.values())
+      if (queue.tenant === tenant) count += queue.waiting.filter(({ isAbandoned }) => isAbandoned === true).length;
+    request.isAbandoned = count < abandonedRequestsPerTenantMax;
+    return request.isAbandoned;
   }
 
   /** Queues a request, and returns a function that removes it unless its turn has started. */

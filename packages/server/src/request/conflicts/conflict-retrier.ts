@@ -14,6 +14,8 @@ export interface RetriedRequest extends Pick<QueueAddress, 'tenant' | 'route'> {
   readonly deadline: number;
   /** True if the request is queued even if its tenant's queues are full. */
   readonly isPriority?: boolean;
+  /** True if the request ends access. With priority, it then stays queued after a disconnect. */
+  readonly isRevocation?: boolean;
   /** Aborts when the client disconnects. No memory limit counts the request after that, so it must stop waiting. */
   readonly signal?: AbortSignal;
   /** Called before the request waits. See `ApiRequest.releaseSlot`. */
@@ -109,11 +111,15 @@ export class ConflictRetrier {
         this.#sequence = (sequence ?? 1) - 1;
         started.resolve();
       });
-    const remove = this.#queues.add(address, { keyHashes, isRepeat, start, fail: started.reject });
+    const queued = { keyHashes, isRepeat, start, fail: started.reject };
+    const remove = this.#queues.add(address, queued);
     this.endTurn();
     const leave = (): void => {
-      // A revocation outlives its client, unless others wait for the same object.
-      if (request.isPriority === true && this.#queues.countWaiting(address) <= 1) return;
+      if (request.isPriority === true) {
+        if (this.#queues.countWaiting(address) <= 1) return;
+        // The other requests of the queue may revoke other objects.
+        if (request.isRevocation === true && this.#queues.tryKeepAbandoned(address.tenant, queued)) return;
+      }
       remove();
       started.reject(createClientDisconnectedError());
     };

@@ -12,3 +12,5 @@ export const queuedRequestsPerTenantMax = 2_048;
 export const shortQueueLength = 64;
 /** Share of a request's remaining time that it may spend in a queue. The rest lets its last attempt end with a known outcome. */
 export const queueTimeRatio = 0.9;
+/** Maximum revocations of a tenant that stay in one thread's queues without a client. No memory limit counts them. */
+export const abandonedRequestsPerTenantMax = 64;

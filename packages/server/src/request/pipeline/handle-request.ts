@@ -111,10 +111,11 @@ async function commit(host: Host, attempt: Attempt): Promise<Outcome> {
   const isPlugin = admitted.mount.pluginName !== undefined;
   const outcome = await (isPlugin ? host.features.plugins.decideAndCommit(attempt) : decideAndCommit(host, attempt));
   if (outcome.kind === 'retry') {
-    const { operation, path, isPriority } = admitted.route;
+    const { operation, path, isPriority, lockExemption } = admitted.route;
+    const isRevocation = operation === 'delete' || lockExemption === 'revocation';
     const queue = { tenant: getTenantId(admitted.scope), route: `${operation} ${path}` };
     const { releaseSlot, signal } = request;
-    await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, releaseSlot, signal });
+    await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, isRevocation, releaseSlot, signal });
   } else retrier.endTurn();
   return outcome;
 }
