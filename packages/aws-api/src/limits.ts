@@ -6,3 +6,5 @@ export const awsRequestTimeoutMs = 8_000;
 export const defaultAttemptsMax = 3;
 /** Maximum `max_retries`. The deadline of the request also ends the retries. */
 export const retriesMax = 100;
+/** Maximum ampersands in a response. The SDK's parser takes 2 µs for each one. AWS percent-encodes policies. */
+export const entityReferencesMax = 10_000;

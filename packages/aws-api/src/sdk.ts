@@ -7,7 +7,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
-import { apiResponseBytesMax, awsRequestTimeoutMs, defaultAttemptsMax } from './limits.ts';
+import { apiResponseBytesMax, awsRequestTimeoutMs, defaultAttemptsMax, entityReferencesMax } from './limits.ts';
 
 export type IamClient = IAM;
 export type KmsClient = KMS;
@@ -113,6 +113,8 @@ async function sendSdkRequest(call: SdkCall, request: SdkRequest): Promise<{ rea
   const received = Buffer.from(await response.arrayBuffer());
   // AWS sends no document type declaration. For each one, the SDK's parser converts the whole response to lower case,
   // which can block the event loop for a minute. The substitute fails to parse, and the status still decides on a retry.
-  const bytes = new Uint8Array(/<!doctype/i.test(received.toString('latin1')) ? Buffer.from('malformed') : received);
+  const text = received.toString('latin1');
+  const isExpensive = /<!doctype/i.test(text) || text.split('&').length - 1 > entityReferencesMax;
+  const bytes = new Uint8Array(isExpensive ? Buffer.from('malformed') : received);
   return { response: { statusCode: response.status, headers: Object.fromEntries(response.headers), body: bytes } };
 }

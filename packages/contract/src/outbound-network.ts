@@ -33,9 +33,26 @@ export interface OutboundNetwork {
   readonly connect: (target: SocketTarget, signal: AbortSignal) => Promise<Socket>;
   /** The namespace's share of the system's resolver, for a caller that selects an address itself. Absent in root. */
   readonly resolve?: NameResolver;
+  /** Shared by all connections of the tenant on this thread. Absent in root. */
+  readonly budget?: ResponseBudget;
   /** Reports whether an IP address is allowed, for protocols that do not use TCP. Pass an address, not a name. */
   readonly allows: (endpoint: TcpEndpoint) => Promise<boolean>;
 }
+
+/** Bounds the total work that a tenant's servers cause. Limits on one response multiply with the connections. */
+export interface ResponseBudget {
+  /** Returns the meter for one response. */
+  readonly createMeter: () => ResponseMeter;
+  /**
+   * Runs the tenant's expensive tasks one at a time, and pauses after a slow one. `task` must not wait for a server.
+   *
+   * @throws {LockstepError} `unavailable` if too many tasks wait, or if `signal` aborts during the wait.
+   */
+  readonly runInTurn: (signal: AbortSignal, task: () => Promise<unknown>) => Promise<void>;
+}
+
+/** Takes the bytes and parsed values of a response so far. Returns an error if they exceed the tenant's budget. */
+export type ResponseMeter = (bytes: number, values: number) => Error | undefined;
 
 /**
  * A namespace may not connect to a target. The code is `unavailable`, so that engines treat the target like any other

@@ -4,7 +4,7 @@ import { checkServerIdentity } from 'node:tls';
 import { addAbortSignal } from 'node:stream';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import type { buildConnector, Client, Dispatcher } from 'undici';
-import { SecureContextCache } from './tls-options.ts';
+import { outboundCiphers, SecureContextCache } from './tls-options.ts';
 
 /**
  * An HTTP/1.1 client that keeps connections alive. Every request has a deadline and a response size limit. The client
@@ -56,7 +56,7 @@ export class HttpClient {
     const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
     if (idle !== undefined) return idle;
     const closed = new AbortController();
-    const tls = ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) };
+    const tls = ca === undefined ? { ciphers: outboundCiphers } : { secureContext: this.#contexts.get({ ca }) };
     // undici would verify the certificate for the name in the Host header, which a client of the node may have chosen.
     const verifyName: typeof checkServerIdentity = (_, certificate) =>
       checkServerIdentity(hostname.replace(/^\[|\]$/g, ''), certificate);
@@ -77,9 +77,11 @@ export class HttpClient {
             ? options
             : createConnector(network, options, allowance)
           : (_, done) =>
-              queueMicrotask(() =>
-                socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
-              ),
+              queueMicrotask(() => {
+                if (socket.destroyed) return done(new Error('connection closed'), null);
+                done(null, socket);
+                enforceAllowance(socket, allowance);
+              }),
     });
     client.on('disconnect', () => this.#takeIdle((each) => each.client === client)?.destroy());
     const destroy = (): void => {
@@ -145,7 +147,7 @@ interface Connection {
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;
-  /** Bytes that the server may still send before the next request. Enforced on connections through a `network`. */
+  /** Bytes that the server may still send before the next request. Enforced on a request's `network` or `socket`. */
   readonly allowance: { bytes: number };
   isReusable: boolean;
 }

@@ -1,5 +1,11 @@
 import { isIP } from 'node:net';
-import { type ConnectionOptions, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions } from 'node:tls';
+
+/**
+ * The cipher suites of outbound connections. As in Go's crypto/tls, there is no DHE: the server chooses its group, and one
+ * of 10,000 bits blocks the event loop for a second.
+ */
+export const outboundCiphers: string = `${DEFAULT_CIPHERS}:!kDHE`;
 
 /**
  * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:
@@ -14,6 +20,7 @@ export function normalizeTlsOptions({ servername, ...options }: ConnectionOption
   const { ca, cert, key } = options;
   const name = servername ?? options.host;
   return {
+    ciphers: outboundCiphers,
     ...options,
     ...(name === undefined ? {} : isIP(name) === 0 ? { servername: name } : { host: name }),
     ...(typeof ca === 'string' && ca !== '' ? { ca: normalizePem(ca), allowPartialTrustChain: true } : {}),

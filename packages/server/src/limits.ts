@@ -140,6 +140,8 @@ export const leasesPerListOrRevokeBatchMax = 1_000;
 export const failingMountsPerListMax = 10_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
+/** Size above which the HTTP responses of a tenant's servers are parsed one at a time. */
+export const unqueuedResponseBytesMax = 8_192;
 /**
  * Maximum worker threads in each of the two pools: one for short tasks, and one for all others. Kept low to leave CPU
  * time for consensus.

@@ -1,8 +1,9 @@
+import { setImmediate } from 'node:timers/promises';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
-import { AddressDeniedError, type OutboundNetwork } from '@lockstep/contract/outbound-network';
+import { AddressDeniedError, type OutboundNetwork, type ResponseBudget } from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
-import { outboundResponseBytesMax } from './limits.ts';
+import { outboundResponseBytesMax, unqueuedResponseBytesMax } from './limits.ts';
 
 const client = new HttpClient();
 
@@ -33,7 +34,20 @@ export async function outboundFetch(
   if (status > 599) throw new LockstepError('unavailable', `${target.host} returned an invalid HTTP status`);
   const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
   const hasBody = status !== 204 && status !== 205 && status !== 304;
+  if (network?.budget !== undefined && response.body.length > unqueuedResponseBytesMax)
+    await waitForTurn(network.budget, deadline);
   return new Response(hasBody ? response.body : null, { status, headers });
+}
+
+/** The turn lasts until the event loop continues, so it includes the caller's parsing of the response. */
+function waitForTurn(budget: ResponseBudget, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const start = (): Promise<void> => {
+      resolve();
+      return setImmediate();
+    };
+    budget.runInTurn(signal, start).catch(reject);
+  });
 }
 
 function requireUrl(url: string): URL {

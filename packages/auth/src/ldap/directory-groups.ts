@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { type Entry, type SearchOptions, SizeLimitExceededError } from 'ldapts';
 import { getAttributeValues, getDerefMode, isRefusal, type LdapConnection } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
@@ -26,13 +27,13 @@ export async function findGroupNames(
   const entries = config.usesTokenGroups
     ? await findTokenGroups(directory, member)
     : await searchGroups(directory, config, member);
-  const names = entries.flatMap((entry) => {
+  const names = await mapYielding(entries, (entry) => {
     const values = getAttributeValues(entry, config.groupAttribute);
     if (values.length === 0) return [parseName(entry.dn)];
     // Use a `cn` value as is instead of parsing it as a DN. Otherwise a group named `cn=admins` would become `admins`.
-    return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(parseName);
+    return config.groupAttribute.toLowerCase() === 'cn' ? values : mapYielding(values, parseName);
   });
-  const groups = [...new Set(names)].sort();
+  const groups = [...new Set(names.flat())].sort();
   checkGroupCount(groups.length);
   return groups;
 }

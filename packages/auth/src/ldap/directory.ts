@@ -35,6 +35,7 @@ export async function withLdapConnection<T>(
       const tls = (): ConnectionOptions => buildTlsOptions(config, url, contexts);
       const socket = await openSocket(call, config, { url, tls });
       const client = createClient(config, url, socket);
+      limitResponses(client, socket, call.network.budget?.createMeter());
       const disconnect = (): Promise<void> => client.unbind().catch(() => undefined);
       const abort = (): void => void disconnect();
       call.signal.addEventListener('abort', abort, { once: true });
@@ -81,14 +82,12 @@ function createClient(config: LdapConfig, url: string, socket: Socket): Client {
     isUsed = true;
     return socket;
   };
-  const client = new Client({
+  return new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
     createConnection: takeSocket,
     ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
   });
-  limitResponses(client, socket);
-  return client;
 }
 
 function toTimeoutMs(seconds: number, defaultSeconds: number): number {

@@ -1,5 +1,6 @@
 import { DN, Filter, FilterParser } from 'ldapts';
-import { fieldError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { filterValuesLengthMax } from './limits.ts';
 
 /** Placeholders available in filter templates. */
 interface FilterVariables {
@@ -14,8 +15,12 @@ const placeholder = /\{\{\s*\.(\w+)\s*\}\}/g;
 
 /** Renders a filter template, escaping each value to prevent LDAP injection (RFC 4515 §3). */
 export function renderFilter(template: string, variables: Partial<FilterVariables>): string {
+  let length = 0;
   return template.replaceAll(placeholder, (_all, name: string) => {
     const value = Object.entries(variables).find(([key]) => key === name)?.[1];
+    length += value?.length ?? 0;
+    if (length > filterValuesLengthMax)
+      throw new LockstepError('failed-precondition', `the values of an LDAP filter exceed ${filterValuesLengthMax} characters`);
     return Filter.escape(value ?? '');
   });
 }

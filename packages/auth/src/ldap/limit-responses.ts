@@ -2,9 +2,10 @@
 // recurses for each further message in a chunk, and loops forever on an element with a wrong length.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Socket } from 'node:net';
+import type { ResponseMeter } from '@lockstep/contract/outbound-network';
 import { assert } from '@lockstep/contract/errors';
 import { BerReader, type Client } from 'ldapts';
-import { bytesBetweenYieldsMax, connectionLimits, messageLimits } from './limits.ts';
+import { bytesBetweenYieldsMax, connectionLimits, messageLimits, valueBytesMax } from './limits.ts';
 
 /** Counts a tag that the library reads while it parses a message. */
 const tagCounter = new AsyncLocalStorage<() => void>();
@@ -14,7 +15,7 @@ const headerBytesMax = 6;
 patchBerReader();
 
 /** Passes the client one complete message at a time, and destroys `socket` if the server exceeds a limit. */
-export function limitResponses(client: Client, socket: Socket): void {
+export function limitResponses(client: Client, socket: Socket, meter: ResponseMeter | undefined): void {
   const parse: unknown = Reflect.get(client, 'socketDataHandler');
   assert(typeof parse === 'function', 'the LDAP client has a data handler');
   let tags = 0;
@@ -34,6 +35,9 @@ export function limitResponses(client: Client, socket: Socket): void {
     try {
       bytes += chunk.length;
       if (bytes > connectionLimits.bytes) throw new Error(`the responses exceed ${connectionLimits.bytes} bytes`);
+      // The library reads the tag of an element several times.
+      const exceeded = meter?.(bytes, tags / 4);
+      if (exceeded !== undefined) throw exceeded;
       split(chunk);
     } catch (error) {
       socket.destroy(error instanceof Error ? error : undefined);
@@ -77,11 +81,16 @@ function readMessageSize(header: Buffer): number {
 
 /** Each loop of the parser calls `peek`. A length of 2^31 or more would become negative, and move the reader back. */
 function patchBerReader(): void {
-  const prototype: { peek: () => number | null; readLength: (start?: number) => number | null } = BerReader.prototype;
-  const { peek, readLength } = prototype;
+  const prototype: { peek: () => number | null; readLength: (start?: number) => number | null; readString: (...args: never[]) => unknown } = BerReader.prototype;
+  const { peek, readLength, readString } = prototype;
   prototype.peek = function peekCounted(this: BerReader): number | null {
     tagCounter.getStore()?.();
     return peek.call(this);
+  };
+  prototype.readString = function readShortString(this: BerReader, ...args): unknown {
+    const value = readString.apply(this, args);
+    if (value !== null && this.length > valueBytesMax) throw new Error(`a value exceeds ${valueBytesMax} bytes`);
+    return value;
   };
   prototype.readLength = function readCheckedLength(this: BerReader, start?: number): number | null {
     const offset = readLength.call(this, start);

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ResponseBudget } from '@lockstep/contract/outbound-network';
 import { databaseResponseBytesMax } from '../limits.ts';
 
 const checkIntervalMs = 50;
@@ -7,13 +8,17 @@ const checkIntervalMs = 50;
  * Destroys the socket if a response exceeds `databaseResponseBytesMax`. Drivers buffer whole responses, which could
  * exhaust memory. Counting on the raw socket works with any driver and with TLS.
  */
-export function limitResponseSize(socket: Socket): void {
+export function limitResponseSize(socket: Socket, budget: ResponseBudget | undefined): void {
   let [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
+  // A driver buffers an unfinished message before `ResultSizeLimit` sees it.
+  let meter = budget?.createMeter();
   const timer = setInterval(() => {
     if (socket.bytesWritten !== lastBytesWritten)
-      [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
+      [lastBytesWritten, responseStart, meter] = [socket.bytesWritten, socket.bytesRead, budget?.createMeter()];
     else if (socket.bytesRead - responseStart > databaseResponseBytesMax)
       socket.destroy(new Error(`the server response exceeds ${databaseResponseBytesMax} bytes`));
+    const error = meter?.(socket.bytesRead - responseStart, 0);
+    if (error !== undefined) socket.destroy(error);
   }, checkIntervalMs);
   timer.unref();
   socket.once('close', () => clearInterval(timer));

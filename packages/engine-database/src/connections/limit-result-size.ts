@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ResponseBudget, ResponseMeter } from '@lockstep/contract/outbound-network';
 import { databaseResponseBytesMax, valuesPerResultMax } from '../limits.ts';
 
 /**
@@ -7,21 +8,28 @@ import { databaseResponseBytesMax, valuesPerResultMax } from '../limits.ts';
  */
 export class ResultSizeLimit {
   readonly #socket: Socket;
+  readonly #budget: ResponseBudget | undefined;
+  #meter: ResponseMeter | undefined;
   #values = 0;
   #startBytes = 0;
   #isRejected = false;
 
-  constructor(socket: Socket) {
+  constructor(socket: Socket, budget: ResponseBudget | undefined) {
     this.#socket = socket;
+    this.#budget = budget;
+    this.#meter = budget?.createMeter();
   }
 
   /** Counts a message as a row with `columns` values. Above a limit, destroys the socket and returns false. */
   admit(columns: number): boolean {
     this.#values += Math.max(1, columns);
     // `limitResponseSize` restarts its count at each write, and a server can make the driver write during a result.
-    if (this.#socket.bytesRead - this.#startBytes > databaseResponseBytesMax)
+    const bytes = this.#socket.bytesRead - this.#startBytes;
+    if (bytes > databaseResponseBytesMax)
       this.reject(`the server response exceeds ${databaseResponseBytesMax} bytes`);
     if (!(this.#values <= valuesPerResultMax)) this.reject(`the server response exceeds ${valuesPerResultMax} values`);
+    const error = this.#isRejected ? undefined : this.#meter?.(bytes, this.#values);
+    if (error !== undefined) this.reject(error.message);
     return !this.#isRejected;
   }
 
@@ -34,6 +42,7 @@ export class ResultSizeLimit {
   /** Starts the count of the next query. */
   reset(): void {
     this.#values = 0;
+    this.#meter = this.#budget?.createMeter();
     this.#startBytes = this.#socket.bytesRead;
   }
 }

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ResponseBudget } from '@lockstep/contract/outbound-network';
 import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { mysqlControlPacketLimits } from '../limits.ts';
 
@@ -9,8 +10,8 @@ interface Packet {
 }
 
 /** Checks each packet from the server before a connection of `mysql2` handles it. Call it before the login. */
-export function limitPackets(connection: object, socket: Socket): ResultSizeLimit {
-  const limit = new ResultSizeLimit(socket);
+export function limitPackets(connection: object, socket: Socket, budget: ResponseBudget | undefined): ResultSizeLimit {
+  const limit = new ResultSizeLimit(socket, budget);
   const handle: (packet?: Packet) => void = Reflect.get(connection, 'handlePacket').bind(connection);
   let controlPackets = 0;
   const handlePacket = (packet?: Packet): void => {

@@ -65,8 +65,13 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
       disableEval: true,
       // One JSON value could hold millions of objects.
       jsonStrings: true,
+      typeCast: ({ type }, parse) => {
+        // The driver would build an array for every four bytes.
+        if (type === 'GEOMETRY') throw new Error('a statement must not return a GEOMETRY value');
+        return parse();
+      },
     });
-    const limit = limitPackets(driver, socket);
+    const limit = limitPackets(driver, socket, address.network.budget);
     let isReusable = true;
     const markBroken = (): void => {
       isReusable = false;

@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
+import { outboundCiphers } from '@lockstep/net/tls-options';
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
@@ -158,6 +159,7 @@ function buildTlsOptions(parameters: DsnParameters, fields: TlsFields): Pick<Ser
   return {
     isTlsOptional: mode === 'preferred' || readFlag(parameters, 'allowFallbackToPlaintext'),
     ssl: {
+      ciphers: outboundCiphers,
       rejectUnauthorized: isVerified,
       verifyIdentity: isVerified,
       ...(fields.ca === '' ? {} : { ca: fields.ca }),

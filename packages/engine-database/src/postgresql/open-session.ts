@@ -1,4 +1,5 @@
 import { isIP, type Socket } from 'node:net';
+import type { ResponseBudget } from '@lockstep/contract/outbound-network';
 import { TLSSocket } from 'node:tls';
 import { Client, type QueryResult, types } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
@@ -70,6 +71,8 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
       return socket;
     },
   });
+  const { budget } = address.network;
+  const limit = new ResultSizeLimit(socket, budget);
   const client = new Client({
     user,
     // Pass the password as a function. Given an empty string, `pg` would send the node's own PGPASSWORD or ~/.pgpass
@@ -82,9 +85,10 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
     sslnegotiation: 'postgres',
     enableChannelBinding: isEncrypted && address.authentication.channelBinding !== 'disable',
     stream: () => stream,
-    types: { getTypeParser },
+    types: { getTypeParser: (oid: number) => getTypeParser(oid, limit) },
   });
-  const limit = limitResults(client, socket);
+  limitResults(client, limit);
+  if (budget !== undefined) deriveKeyInTurn(client, budget, signal);
   destroyOnParseError(socket);
   // Replace the startup parameters. `pg` supports only a few, and takes defaults from PGOPTIONS and similar variables.
   Object.assign(client, { getStartupConf: () => ({ ...settings, user, database }) });
@@ -114,20 +118,20 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
 }
 
 /** Parses `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time. */
-function getTypeParser(oid: number): (text: string) => unknown {
+function getTypeParser(oid: number, limit: ResultSizeLimit): (text: string) => unknown {
   if (![16, 23, 1009].includes(oid)) return String;
   const parse = types.getTypeParser(oid);
   return (text) => {
     if (text.length > arrayLengthMax) throw new Error(`an array or number exceeds ${arrayLengthMax} characters`);
-    return parse(text);
+    // An element of an array takes at least two characters.
+    return oid !== 1009 || limit.admit(text.length / 2) ? parse(text) : null;
   };
 }
 
 /** The number of values as which an error counts. The driver captures a stack trace for each one. */
 const errorWeight = 1_000;
 
-function limitResults({ connection }: Client, socket: Socket): ResultSizeLimit {
-  const limit = new ResultSizeLimit(socket);
+function limitResults({ connection }: Client, limit: ResultSizeLimit): void {
   const emit = connection.emit.bind(connection);
   const seen = new Set<string>();
   let columns = 0;
@@ -142,7 +146,15 @@ function limitResults({ connection }: Client, socket: Socket): ResultSizeLimit {
     // Dropping `readyForQuery` too keeps a partial result from succeeding.
     return limit.admit(event === 'errorMessage' ? errorWeight : values) && emit(event, message);
   };
-  return limit;
+}
+
+/** A server can demand 100,000 SCRAM iterations for each login, which run in the thread pool that disk writes use. */
+function deriveKeyInTurn(client: Client, budget: ResponseBudget, signal: AbortSignal): void {
+  const derive: (challenge: unknown) => Promise<void> = Reflect.get(client, '_handleAuthSASLContinue').bind(client);
+  const fail = (error: unknown): boolean => client.connection.emit('error', error);
+  Object.assign(client, {
+    _handleAuthSASLContinue: (challenge: unknown) => void budget.runInTurn(signal, () => derive(challenge)).catch(fail),
+  });
 }
 
 /** The driver keeps a malformed message in its buffer, and would throw again for each further chunk. */

@@ -23,7 +23,7 @@ export async function openSession(
     const reader = new SocketReader(stream);
     const command = async (args: readonly string[]): Promise<unknown> => {
       stream.write(encodeRedisCommand(args));
-      return await readRedisReply(reader);
+      return await readRedisReply(reader, network.budget?.createMeter());
     };
     await untilAborted(command(['AUTH', username, password]), signal);
     const destroy = (): void => void stream.destroy();

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ResponseMeter } from '@lockstep/contract/outbound-network';
 import { redisReplyDepthMax, redisLineBytesMax, valuesPerResultMax } from '../limits.ts';
 
 /** An error reply from Redis, as opposed to a network or protocol failure. */
@@ -68,11 +69,11 @@ export class SocketReader {
 }
 
 /** Reads one RESP2 reply: a string, a number, null or an array of these. */
-export function readRedisReply(reader: SocketReader): Promise<unknown> {
-  return readValue(reader, 0, { values: 0 });
+export function readRedisReply(reader: SocketReader, meter: ResponseMeter | undefined): Promise<unknown> {
+  return readValue(reader, 0, { values: 0, meter });
 }
 
-async function readValue(reader: SocketReader, depth: number, total: { values: number }): Promise<unknown> {
+async function readValue(reader: SocketReader, depth: number, total: { values: number; readonly meter: ResponseMeter | undefined }): Promise<unknown> {
   const line = await reader.readLine();
   const [kind, rest] = [line[0], line.slice(1)];
   if (kind === '+') return rest;
@@ -85,6 +86,8 @@ async function readValue(reader: SocketReader, depth: number, total: { values: n
   if (kind !== '*') throw protocolError();
   total.values += number;
   if (total.values > valuesPerResultMax) throw new Error(`the server response exceeds ${valuesPerResultMax} values`);
+  const error = total.meter?.(0, total.values);
+  if (error !== undefined) throw error;
   const items: unknown[] = [];
   while (items.length < number) items.push(await readValue(reader, depth + 1, total));
   return items;

@@ -5,13 +5,14 @@ import { assert } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { NamespaceView } from '@lockstep/contract/namespace-view';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { type OutboundNetwork, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
+import { type OutboundNetwork, type ResponseBudget, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { ReplicatedLog } from '../replicated-log.ts';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import type { NamespaceAccess } from '@lockstep/engine-system/namespaces/facts.generated';
 import { type AddressRule, type AddressRules, parseAddressRule } from '@lockstep/net/address-rules';
+import { createResponseBudget } from '@lockstep/net/response-budget';
 import { createRestrictedNetwork } from '@lockstep/net/restricted-network';
 import { outboundFetch } from '../../outbound-fetch.ts';
 import { ClusterAddresses } from './cluster-addresses.ts';
@@ -35,6 +36,7 @@ export class OutboundAccess {
   readonly #options: OutboundAccessOptions;
   readonly #clusterAddresses: ClusterAddresses;
   readonly #resolver = new TenantResolver((name) => lookup(name, { all: true }));
+  readonly #budgetsByTenant = new Map<string, ResponseBudget>();
   // These caches are keyed by parsed settings, so an entry is dropped together with the state's cached value.
   readonly #rules = new WeakMap<NamespaceAccess, { readonly id: string; readonly rules: AddressRules }>();
   readonly #plugins = new WeakMap<NamespaceAccess, { all: readonly PluginFile[]; granted: readonly PluginFile[] }>();
@@ -71,11 +73,14 @@ export class OutboundAccess {
       rules: { allowed: allowedAddresses.map(parseStoredRule), denied: deniedAddresses.map(parseStoredRule) },
     };
     this.#rules.set(access, parsed);
-    return createRestrictedNetwork({
+    const budget = this.#budgetsByTenant.get(tenant) ?? createResponseBudget();
+    this.#budgetsByTenant.set(tenant, budget);
+    const network = createRestrictedNetwork({
       ...parsed,
       resolve: this.#resolver.forTenant(tenant),
       listClusterAddresses: () => this.#clusterAddresses.list(),
     });
+    return { ...network, budget };
   }
 
   #getPlugins(access: NamespaceAccess): readonly PluginFile[] {
