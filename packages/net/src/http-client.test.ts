@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import { expect, it, onTestFinished } from 'vitest';
 import { HttpClient, ResponseTooLargeError, sendRequest } from './http-client.ts';
+import { createTestNetwork } from './restricted-network.fixture.ts';
 
 const ok = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi';
 const unfinished = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nh';
@@ -111,4 +112,11 @@ it("limits the framing on a caller's socket", async () => {
   const socket = connect(Number(url.port), '127.0.0.1');
   await once(socket, 'connect');
   await expect(sendRequest(url, { ...get, socket })).rejects.toThrow(ResponseTooLargeError);
+});
+
+it("charges the chunks of a response to its tenant's budget", async () => {
+  const response = `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(300_000)}0\r\n\r\n`;
+  const { url } = await serve((socket) => socket.write(response));
+  const network = createTestNetwork('127.0.0.1/32');
+  await expect(sendRequest(url, { ...get, network, responseBytesMax: 2 ** 20 }).then(({ status }) => status)).rejects.toThrow('too much data');
 });

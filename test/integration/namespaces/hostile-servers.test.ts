@@ -1,7 +1,11 @@
 // A tenant's servers cannot block a node.
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
+import * as der from '@lockstep/x509/der';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 
@@ -24,26 +28,37 @@ async function serve(onData: (socket: Socket, data: Buffer) => void, greeting = 
   return `127.0.0.1:${port}`;
 }
 
+/** Measures the share of the longest event loop turn in the CPU time since `start`. */
+function measureTurns() {
+  const cpuMs: number[] = [];
+  const sample = (): void => void cpuMs.push(readOwnThreadCpuMs());
+  const timer = setInterval(() => cpuMs.length > 0 && sample(), 1);
+  onTestFinished(() => clearInterval(timer));
+  const getLargestShare = (): number => {
+    sample();
+    const turns = cpuMs.slice(1).map((ms, at) => ms - cpuMs[at]!);
+    return Math.max(...turns) / turns.reduce((sum, ms) => sum + ms);
+  };
+  return { start: sample, getLargestShare };
+}
+
 test('responses that arrive together are parsed in separate turns', async () => {
   const count = 16;
   const body = `<a>${'<b/>'.repeat(60_000)}</a>`;
   const sockets = new Set<Socket>();
-  const cpuMs: number[] = [];
+  const turns = measureTurns();
   const address = await serve((socket) => {
     if (sockets.has(socket)) return;
     socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length + 1}\r\n\r\n${body}`);
     if (sockets.add(socket).size < count) return;
-    cpuMs.push(readOwnThreadCpuMs());
+    turns.start();
     for (const each of sockets) each.end(' ');
   });
-  const timer = setInterval(() => cpuMs.length > 0 && cpuMs.push(readOwnThreadCpuMs()), 1);
-  onTestFinished(() => clearInterval(timer));
   const key = { access_key: 'a', secret_key: 'b', region: 'us-east-1' };
   await node.data('POST', 't/aws/config/root', { ...key, sts_endpoint: `http://${address}`, max_retries: 0 });
   await node.data('POST', 't/aws/roles/a', { credential_type: 'assumed_role', role_arns: 'arn:aws:iam::1:role/a' });
   await Promise.all(Array.from({ length: count }, () => node.call('GET', 't/aws/sts/a')));
-  const turns = cpuMs.slice(1).map((ms, at) => ms - cpuMs[at]!);
-  expect(Math.max(...turns) / turns.reduce((sum, ms) => sum + ms)).toBeLessThan(0.4);
+  expect(turns.getLargestShare()).toBeLessThan(0.4);
 });
 
 const post = (path: string, body: { readonly [name: string]: string | boolean }) => node.call('POST', `t/${path}`, { body });
@@ -51,12 +66,14 @@ const verify = (kind: string, fields: Parameters<typeof post>[1]) =>
   post('database/config/a', { plugin_name: `${kind}-database-plugin`, username: 'a', password: 'b', ...fields });
 const mysqlGreeting = `\x33\0\0\0\x0a8.0.0\0\x01\0\0\0saltsalt\0\0\x8a\x21\x02\0\0\0\x15${'\0'.repeat(10)}saltsaltsalt\0`;
 
-test.for<[string, (address: string) => Promise<unknown>]>([
+const clients: [string, (address: string) => Promise<unknown>][] = [
   ['HTTPS', (address) => post('auth/jwt/config', { jwks_url: `https://${address}` })],
   ['Redis', (address) => verify('redis', { host: '127.0.0.1', port: address.split(':')[1]!, tls: true })],
   ['MySQL', (address) => verify('mysql', { connection_url: `{{username}}:{{password}}@tcp(${address})/?tls=true` })],
   ['LDAP', (address) => post('auth/ldap/config', { url: `ldaps://${address}`, userdn: 'dc=a', tls_max_version: 'tls13' }).then(() => post('auth/ldap/login/a', { password: 'b' }))],
-])('the %s client offers no key exchange in a group that the server defines', async ([name, connect]) => {
+];
+
+test.for(clients)('the %s client offers no key exchange in a group that the server defines', async ([name, connect]) => {
   let suites: readonly string[] = [];
   const readHello = (socket: Socket, data: Buffer): void => {
     const start = data.indexOf('160301', 'hex');
@@ -70,4 +87,47 @@ test.for<[string, (address: string) => Promise<unknown>]>([
   const [tls13, ecdhe, dhe] = ['1301', 'c02f', '009e'];
   expect(suites).toEqual(expect.arrayContaining([tls13, ecdhe]));
   expect(suites).not.toContain(dhe);
+});
+
+/** Each issuer has an RSA exponent of 3,000 bits. Node.js verifies every signature, even in an untrusted chain. */
+function createExpensiveContext(): SecureContext {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const { sequence, bitString } = der;
+  const identify = (arc: number) => sequence(der.oid(`1.2.840.113549.1.1.${arc}`), der.derNull);
+  const name = (at: number) => sequence(der.buildSingleElementSet(sequence(der.oid('2.5.4.3'), der.utf8String(`${at}`))));
+  const numbers = [384, 383].map((length) => der.integerFromBytes(Buffer.alloc(length, 0x7f)));
+  const issuerKey = sequence(identify(1), bitString(der.encode(sequence(...numbers))));
+  const validity = sequence(der.encodeTime(0), der.encodeTime(2 ** 42));
+  const chain = Array.from({ length: 6 }, (_, at) => {
+    const key = at === 0 ? publicKey.export({ type: 'spki', format: 'der' }) : issuerKey;
+    const body = sequence(der.integer(1), identify(11), name(at + 1), validity, name(at), key);
+    return new X509Certificate(der.encode(sequence(body, identify(11), bitString(Buffer.alloc(384, 1))))).toString();
+  });
+  return createSecureContext({ cert: chain.join(''), key: privateKey.export({ type: 'pkcs8', format: 'pem' }) });
+}
+
+test.for(clients)('the %s client verifies expensive certificate chains in separate turns', async ([name, connect]) => {
+  const [count, secureContext, turns] = [8, createExpensiveContext(), measureTurns()];
+  const flights = new Map<Socket, Buffer>();
+  const respond = (socket: Socket, data: Buffer): void => {
+    const start = data.indexOf('160301', 'hex');
+    if (start < 0 || flights.has(socket)) return;
+    const parts: Buffer[] = [];
+    const write = (part: Buffer, _encoding: string, done: () => void): void => {
+      parts.push(part);
+      done();
+      const flight = Buffer.concat(parts);
+      // OpenSSL writes the start of the flight separately.
+      if (flight.length < 6_500 || flights.has(socket) || flights.set(socket, flight).size < count) return;
+      turns.start();
+      for (const [each, bytes] of flights) each.end(bytes);
+    };
+    const stream = new Duplex({ read: () => undefined, write });
+    const server = new TLSSocket(stream, { isServer: true, secureContext }).on('error', () => undefined);
+    socket.once('close', () => server.destroy());
+    stream.push(data.subarray(start));
+  };
+  const address = await serve(respond, name === 'MySQL' ? mysqlGreeting : '');
+  await Promise.all(Array.from({ length: count }, () => connect(address)));
+  expect(turns.getLargestShare()).toBeLessThan(0.45);
 });
