@@ -1,14 +1,12 @@
 // Background jobs continue although a tenant's records are large, or cannot be revoked.
 import { parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
-import { readTokenLinks, readTokenRecordByValue } from '@lockstep/auth/token/lookup';
+import { readTokenRecordByValue } from '@lockstep/auth/token/lookup';
 import { MountId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { transactionBytesMax } from '@lockstep/core/limits';
-import { acmeAccountCodec, pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { leaseCodec, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { encodeTransaction, type FactRecord } from '@lockstep/server/apply/transaction';
+import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ContainmentScanner } from '@lockstep/server/features/containment/scanner';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -19,6 +17,7 @@ import { createUseFlush } from '../../support/recorded-node.fixture.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { keyPair } from './fleet.fixture.ts';
+import { createStuckAccount } from './stuck-account.fixture.ts';
 
 const { node, ask, close } = await openRestoreTestNode();
 afterAll(close);
@@ -44,7 +43,7 @@ async function createToken() {
   const stored = readTokenRecordByValue(state, Secret.fromText(token)) ?? expect.unreachable();
   return {
     id: stored.id,
-    links: readTokenLinks(state, stored),
+    token,
     write: (path: string, data = {}) => node.send({ operation: 'write', path, data, token }),
     contain: async (): Promise<string> =>
       Object((await write('sys/containment/contain', { principal: token })).data?.['containment']).id,
@@ -82,17 +81,9 @@ test('cleans up after a token whose leases and cubbyhole keys exceed a log entry
 });
 
 test('a credential that cannot be revoked is reported, and delays no other', async () => {
-  const mount = await mountPki('stuck');
+  await mountPki('stuck');
   const [first, second] = [await createToken(), await createToken()];
-  const buildAccount = (length: number): readonly FactRecord[] => {
-    const fields = { status: 'valid', binding: 'key', links: first.links, jwk: 'a'.repeat(length) };
-    const account = { ...acmeAccountCodec.initial, ...fields };
-    return [{ mount, factVersion, fact: pkiFacts.encode({ type: 'acmeAccountChanged', id: 'large', account }) }];
-  };
-  // The account fills a transaction, and its revocation is a few bytes larger.
-  const { restoredIndex } = host;
-  const sample = encodeTransaction({ facts: buildAccount(1e6), expects: [], idempotency: undefined, restoredIndex });
-  await record(buildAccount(1e6 + transactionBytesMax - sample.length));
+  const repair = await createStuckAccount(host, 'stuck/', first.token);
   const csr = buildCsrPem({ key: keyPair, commonName: 'web' });
   for (const token of [first, second]) await token.write('stuck/sign-verbatim', { csr, ttl: '1h' });
   const [stuck, other] = [await first.contain(), await second.contain()];
@@ -106,7 +97,7 @@ test('a credential that cannot be revoked is reported, and delays no other', asy
     });
     expect(host.jobFailures.list()).toMatchObject([{ job: expect.stringContaining('stuck/'), attempts: 3 }]);
   } finally {
-    await record(buildAccount(1));
+    await repair();
   }
   while (await scan());
   expect(JSON.stringify(await readStatus(stuck))).not.toMatch(/could not revoke|"state":"ending"/);

@@ -1,8 +1,10 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Host } from '@lockstep/server/request/host';
+import { createStuckAccount } from '@lockstep/test/integration/containment/stuck-account.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { run } from '../program.ts';
 import { diagnoseCluster, type ClusterState } from './cluster.ts';
@@ -130,7 +132,7 @@ test('reports a key file that others can read, and suggests chmod', async () => 
   rmSync(home, { recursive: true });
 });
 
-test('a node is diagnosed while it runs, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
+test('a node is diagnosed while it runs, has a failing job, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
   const node = await startTestNode({ hasTls: true });
   onTestFinished(() => node.close());
   const doctor = async (token = node.rootToken, args = ['doctor'], skipVerify = 'true'): Promise<string> => {
@@ -150,6 +152,14 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'CA', key_type: 'ec', ttl: '1h' } });
   expect(await doctor()).toMatch(/^0 .*the CA of pki\/ does not rotate, and expires at/s);
   expect(await node.data('GET', 'sys/diagnostics')).toMatchObject({ nodes: [{ failing_jobs: [] }] });
+  // A running node does not expose its host, and no request can store a record that makes a job fail.
+  using reads = vi.spyOn(Host.prototype, 'confirmRead');
+  const principal: string = Object((await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body).auth.client_token;
+  const repair = await createStuckAccount(reads.mock.contexts[0] as Host, 'pki/', principal);
+  await node.data('POST', 'sys/containment/contain', { principal });
+  await expect.poll(() => doctor()).toMatch(/^2 .*the revocation of contained credentials in pki\/ keeps failing/s);
+  await repair();
+  await expect.poll(() => doctor()).not.toContain('keeps failing');
   expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
   expect(await doctor('', ['doctor'], 'false')).toMatch(/^2 problem .*TLS handshake failed.*\n.*LOCKSTEP_CACERT.*\n$/);
   const file = join(node.config.dataDirectory, '..', 'cluster.yaml');
