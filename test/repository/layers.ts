@@ -13,7 +13,14 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   contract: [],
 
   // Outbound HTTP, connection limits and IP addresses.
-  net: ['contract/cidr', 'contract/outbound-network', 'contract/until-aborted', 'contract/work-budget'],
+  net: [
+    'contract/cidr',
+    'contract/errors',
+    'contract/outbound-network',
+    'contract/outbound-tls',
+    'contract/until-aborted',
+    'contract/work-budget',
+  ],
 
   // Consensus is independent of secrets management.
   core: ['contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],

@@ -1,5 +1,6 @@
 import { type LookupFunction, Socket } from 'node:net';
 import { LockstepError } from './errors.ts';
+import type { ReadPacer } from './outbound-tls.ts';
 import { untilAborted } from './until-aborted.ts';
 
 /** A TCP endpoint. `host` is a name, or an IP address without brackets. */
@@ -41,6 +42,8 @@ export interface OutboundNetwork {
 
 /** Bounds the total work that a tenant's servers cause. Limits on one response multiply with the connections. */
 export interface ResponseBudget {
+  /** Apply it to a socket before its TLS handshake. */
+  readonly paceReads: ReadPacer;
   /** Returns the meter for one response. */
   readonly createMeter: () => ResponseMeter;
   /**

@@ -118,5 +118,7 @@ it("charges the chunks of a response to its tenant's budget", async () => {
   const response = `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(300_000)}0\r\n\r\n`;
   const { url } = await serve((socket) => socket.write(response));
   const network = createTestNetwork('127.0.0.1/32');
-  await expect(sendRequest(url, { ...get, network, responseBytesMax: 2 ** 20 }).then(({ status }) => status)).rejects.toThrow('too much data');
+  await expect(
+    sendRequest(url, { ...get, network, responseBytesMax: 2 ** 20 }).then(({ status }) => status),
+  ).rejects.toThrow('too much data');
 });

@@ -3,8 +3,9 @@ import type { Socket } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { addAbortSignal } from 'node:stream';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
+import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 import type { buildConnector, Client, Dispatcher } from 'undici';
-import { outboundCiphers, SecureContextCache } from './tls-options.ts';
+import { SecureContextCache } from './tls-options.ts';
 
 /**
  * An HTTP/1.1 client that keeps connections alive. Every request has a deadline and a response size limit. The client
@@ -141,6 +142,8 @@ const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
 /** Allowance for a response's headers. The body counts twice, to allow for the framing of its chunks. */
 const overheadBytesMax = 128 * 1024;
+/** The number of values as which a chunk or an interim response counts in a tenant's budget. */
+const valuesPerPart = 4;
 
 interface Connection {
   /** Pool key. Requests share a connection only if they have the same origin, source address, CAs and network. */
@@ -182,7 +185,8 @@ function createConnector(
       .connect({ host: target.hostname, port }, options.signal)
       .then((socket) => {
         addAbortSignal(options.signal, socket);
-        if (isSecure) connectTls({ ...target, httpSocket: socket }, done);
+        if (isSecure)
+          connectTls(Object.assign({ ...target }, { httpSocket: network.budget?.paceReads(socket) ?? socket }), done);
         else done(null, socket);
       })
       .catch((error: Error) => done(error, null));
@@ -209,15 +213,22 @@ function dispatch(connection: Connection, url: URL, request: HttpRequest): Promi
     let bytes = 0;
     const finish = (): void =>
       head === undefined ? reject(new Error('invalid HTTP status')) : resolve({ ...head, body: Buffer.concat(chunks) });
+    const meter = request.network?.budget?.createMeter();
+    let parts = 0;
+    const chargePart = (controller: Dispatcher.DispatchController): void => {
+      const error = meter?.(0, ++parts * valuesPerPart);
+      if (error !== undefined) controller.abort(error);
+    };
     const handler: Dispatcher.DispatchHandler = {
       onRequestStart: () => undefined,
-      onResponseStart: (_, status, headers) => {
-        if (status < 200) return;
+      onResponseStart: (controller, status, headers) => {
+        if (status < 200) return chargePart(controller);
         head = { status, headers };
         if (responseBytesMax === 'headers-only') finish();
       },
       onResponseData: (controller, chunk) => {
         if (responseBytesMax === 'headers-only') return;
+        chargePart(controller);
         bytes += chunk.length;
         if (bytes <= responseBytesMax) chunks.push(chunk);
         else controller.abort(new ResponseTooLargeError(`the response exceeds ${responseBytesMax} bytes`));

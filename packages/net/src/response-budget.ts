@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ResponseBudget, ResponseMeter } from '@lockstep/contract/outbound-network';
+import { createReadPacer } from '@lockstep/contract/outbound-tls';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
 /** Capacity of the token bucket. It admits the largest response of a database or a directory. */
@@ -42,5 +43,5 @@ export function createResponseBudget(): ResponseBudget {
       const elapsedMs = performance.now() - startMs;
       if (elapsedMs > slowTaskMs) await sleep(elapsedMs);
     });
-  return { createMeter, runInTurn };
+  return { createMeter, runInTurn, paceReads: createReadPacer() };
 }

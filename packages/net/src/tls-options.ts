@@ -1,11 +1,6 @@
 import { isIP } from 'node:net';
-import { type ConnectionOptions, createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions } from 'node:tls';
-
-/**
- * The cipher suites of outbound connections. As in Go's crypto/tls, there is no DHE: the server chooses its group, and one
- * of 10,000 bits blocks the event loop for a second.
- */
-export const outboundCiphers: string = `${DEFAULT_CIPHERS}:!kDHE`;
+import { type ConnectionOptions, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 
 /**
  * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { waitForSocket } from '@lockstep/contract/outbound-network';
+import { type ResponseBudget, waitForSocket } from '@lockstep/contract/outbound-network';
 import { normalizeTlsOptions } from './tls-options.ts';
 
 /** Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first. */
@@ -8,6 +8,8 @@ export async function upgradeToTls(
   socket: Socket,
   options: ConnectionOptions,
   signal: AbortSignal,
+  budget: ResponseBudget | undefined,
 ): Promise<TLSSocket> {
-  return await waitForSocket(connect({ ...normalizeTlsOptions(options), socket }), 'secureConnect', signal);
+  const stream = budget?.paceReads(socket) ?? socket;
+  return await waitForSocket(connect({ ...normalizeTlsOptions(options), socket: stream }), 'secureConnect', signal);
 }

@@ -83,7 +83,7 @@ async function connectUnverified({ network, signal }: FetchCall, url: URL): Prom
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const socket = await network.connect({ host, port: Number(url.port || 443) }, signal);
   const serverName = parseIp(host) === undefined ? { servername: host } : {};
-  return await upgradeToTls(socket, { rejectUnauthorized: false, ...serverName }, signal);
+  return await upgradeToTls(socket, { rejectUnauthorized: false, ...serverName }, signal, network.budget);
 }
 
 function readChain(socket: TLSSocket): readonly Uint8Array[] {

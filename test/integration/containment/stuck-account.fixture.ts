@@ -21,7 +21,8 @@ export async function createStuckAccount(host: Host, path: string, token: string
     const account = { ...acmeAccountCodec.initial, status: 'valid', binding: 'key', links, jwk: 'a'.repeat(length) };
     return [{ mount, factVersion, fact: pkiFacts.encode({ type: 'acmeAccountChanged', id: 'large', account }) }];
   };
-  const record = (length: number) => host.recordFacts({ facts: build(length), expects: [] }, performance.now() + waitTimeoutMs);
+  const record = (length: number) =>
+    host.recordFacts({ facts: build(length), expects: [] }, performance.now() + waitTimeoutMs);
   // The account fills a transaction, and its revocation is a few bytes larger.
   const sample = encodeTransaction({ facts: build(1e6), expects: [], idempotency: undefined, restoredIndex });
   await record(1e6 + transactionBytesMax - sample.length);

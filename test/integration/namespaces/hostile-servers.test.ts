@@ -61,7 +61,8 @@ test('responses that arrive together are parsed in separate turns', async () => 
   expect(turns.getLargestShare()).toBeLessThan(0.4);
 });
 
-const post = (path: string, body: { readonly [name: string]: string | boolean }) => node.call('POST', `t/${path}`, { body });
+const post = (path: string, body: { readonly [name: string]: string | boolean }) =>
+  node.call('POST', `t/${path}`, { body });
 const verify = (kind: string, fields: Parameters<typeof post>[1]) =>
   post('database/config/a', { plugin_name: `${kind}-database-plugin`, username: 'a', password: 'b', ...fields });
 const mysqlGreeting = `\x33\0\0\0\x0a8.0.0\0\x01\0\0\0saltsalt\0\0\x8a\x21\x02\0\0\0\x15${'\0'.repeat(10)}saltsaltsalt\0`;
@@ -70,31 +71,41 @@ const clients: [string, (address: string) => Promise<unknown>][] = [
   ['HTTPS', (address) => post('auth/jwt/config', { jwks_url: `https://${address}` })],
   ['Redis', (address) => verify('redis', { host: '127.0.0.1', port: address.split(':')[1]!, tls: true })],
   ['MySQL', (address) => verify('mysql', { connection_url: `{{username}}:{{password}}@tcp(${address})/?tls=true` })],
-  ['LDAP', (address) => post('auth/ldap/config', { url: `ldaps://${address}`, userdn: 'dc=a', tls_max_version: 'tls13' }).then(() => post('auth/ldap/login/a', { password: 'b' }))],
+  [
+    'LDAP',
+    (address) =>
+      post('auth/ldap/config', { url: `ldaps://${address}`, userdn: 'dc=a', tls_max_version: 'tls13' }).then(() =>
+        post('auth/ldap/login/a', { password: 'b' }),
+      ),
+  ],
 ];
 
-test.for(clients)('the %s client offers no key exchange in a group that the server defines', async ([name, connect]) => {
-  let suites: readonly string[] = [];
-  const readHello = (socket: Socket, data: Buffer): void => {
-    const start = data.indexOf('160301', 'hex');
-    if (start < 0) return;
-    // The cipher suites follow the session ID (RFC 8446, section 4.1.2).
-    const at = start + 44 + data.readUInt8(start + 43);
-    suites = data.toString('hex', at + 2, at + 2 + data.readUInt16BE(at)).match(/..../g) ?? [];
-    socket.destroy();
-  };
-  await connect(await serve(readHello, name === 'MySQL' ? mysqlGreeting : ''));
-  const [tls13, ecdhe, dhe] = ['1301', 'c02f', '009e'];
-  expect(suites).toEqual(expect.arrayContaining([tls13, ecdhe]));
-  expect(suites).not.toContain(dhe);
-});
+test.for(clients)(
+  'the %s client offers no key exchange in a group that the server defines',
+  async ([name, connect]) => {
+    let suites: readonly string[] = [];
+    const readHello = (socket: Socket, data: Buffer): void => {
+      const start = data.indexOf('160301', 'hex');
+      if (start < 0) return;
+      // The cipher suites follow the session ID (RFC 8446, section 4.1.2).
+      const at = start + 44 + data.readUInt8(start + 43);
+      suites = data.toString('hex', at + 2, at + 2 + data.readUInt16BE(at)).match(/..../g) ?? [];
+      socket.destroy();
+    };
+    await connect(await serve(readHello, name === 'MySQL' ? mysqlGreeting : ''));
+    const [tls13, ecdhe, dhe] = ['1301', 'c02f', '009e'];
+    expect(suites).toEqual(expect.arrayContaining([tls13, ecdhe]));
+    expect(suites).not.toContain(dhe);
+  },
+);
 
 /** Each issuer has an RSA exponent of 3,000 bits. Node.js verifies every signature, even in an untrusted chain. */
 function createExpensiveContext(): SecureContext {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const { sequence, bitString } = der;
   const identify = (arc: number) => sequence(der.oid(`1.2.840.113549.1.1.${arc}`), der.derNull);
-  const name = (at: number) => sequence(der.buildSingleElementSet(sequence(der.oid('2.5.4.3'), der.utf8String(`${at}`))));
+  const name = (at: number) =>
+    sequence(der.buildSingleElementSet(sequence(der.oid('2.5.4.3'), der.utf8String(`${at}`))));
   const numbers = [384, 383].map((length) => der.integerFromBytes(Buffer.alloc(length, 0x7f)));
   const issuerKey = sequence(identify(1), bitString(der.encode(sequence(...numbers))));
   const validity = sequence(der.encodeTime(0), der.encodeTime(2 ** 42));

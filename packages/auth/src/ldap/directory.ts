@@ -1,6 +1,6 @@
 // LDAP connection handling. Each login or renewal opens its own connection and closes it afterwards.
 import type { Socket } from 'node:net';
-import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls';
+import { type ConnectionOptions, connect, type SecureVersion, type TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
@@ -34,7 +34,7 @@ export async function withLdapConnection<T>(
     try {
       const tls = (): ConnectionOptions => buildTlsOptions(config, url, contexts);
       const socket = await openSocket(call, config, { url, tls });
-      const client = createClient(config, url, socket);
+      const client = createClient(config, url, socket, call.network);
       limitResponses(client, socket, call.network.budget?.createMeter());
       const disconnect = (): Promise<void> => client.unbind().catch(() => undefined);
       const abort = (): void => void disconnect();
@@ -70,10 +70,10 @@ async function openSocket(
   const signal = AbortSignal.any([call.signal, timeout]);
   const target = { host: getHost(server.url), port: Number(port || (tls === undefined ? 389 : 636)) };
   const socket = await call.network.connect(target, signal);
-  return tls === undefined ? socket : await upgradeToTls(socket, tls, signal);
+  return tls === undefined ? socket : await upgradeToTls(socket, tls, signal, call.network.budget);
 }
 
-function createClient(config: LdapConfig, url: string, socket: Socket): Client {
+function createClient(config: LdapConfig, url: string, socket: Socket, { budget }: Call['network']): Client {
   let isUsed = false;
   // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
   // StartTLS.
@@ -82,11 +82,13 @@ function createClient(config: LdapConfig, url: string, socket: Socket): Client {
     isUsed = true;
     return socket;
   };
+  const startTls = (options?: ConnectionOptions): TLSSocket =>
+    connect({ ...options, socket: budget?.paceReads(socket) ?? socket });
   return new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
     createConnection: takeSocket,
-    ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
+    createSecureConnection: (url.startsWith('ldaps:') ? takeSocket : startTls) as () => TLSSocket,
   });
 }
 

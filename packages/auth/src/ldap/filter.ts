@@ -20,7 +20,10 @@ export function renderFilter(template: string, variables: Partial<FilterVariable
     const value = Object.entries(variables).find(([key]) => key === name)?.[1];
     length += value?.length ?? 0;
     if (length > filterValuesLengthMax)
-      throw new LockstepError('failed-precondition', `the values of an LDAP filter exceed ${filterValuesLengthMax} characters`);
+      throw new LockstepError(
+        'failed-precondition',
+        `the values of an LDAP filter exceed ${filterValuesLengthMax} characters`,
+      );
     return Filter.escape(value ?? '');
   });
 }

@@ -29,7 +29,11 @@ async function serve(response: string): Promise<string> {
 
 test.each([
   ['a message of 1 GiB', '308440000000', 'a message exceeds'],
-  ['endless large messages', encodeReference(encode('04', '61'.repeat(2 ** 13)).repeat(2 ** 7)).repeat(17), 'the responses exceed'],
+  [
+    'endless large messages',
+    encodeReference(encode('04', '61'.repeat(2 ** 13)).repeat(2 ** 7)).repeat(17),
+    'the responses exceed',
+  ],
   ['endless small messages', '30050201027300'.repeat(200_000), 'too many elements'],
   ['an element that exceeds its message', encodeReference('0405'), 'too many elements'],
   ['a negative length', encodeReference('0484fffffffa'), 'invalid length'],

@@ -81,7 +81,11 @@ function readMessageSize(header: Buffer): number {
 
 /** Each loop of the parser calls `peek`. A length of 2^31 or more would become negative, and move the reader back. */
 function patchBerReader(): void {
-  const prototype: { peek: () => number | null; readLength: (start?: number) => number | null; readString: (...args: never[]) => unknown } = BerReader.prototype;
+  const prototype: {
+    peek: () => number | null;
+    readLength: (start?: number) => number | null;
+    readString: (...args: never[]) => unknown;
+  } = BerReader.prototype;
   const { peek, readLength, readString } = prototype;
   prototype.peek = function peekCounted(this: BerReader): number | null {
     tagCounter.getStore()?.();

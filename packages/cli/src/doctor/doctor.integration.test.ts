@@ -132,7 +132,9 @@ test('reports a key file that others can read, and suggests chmod', async () => 
   rmSync(home, { recursive: true });
 });
 
-test('a node is diagnosed while it runs, has a failing job, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
+test('a node is diagnosed while it runs, has a failing job, denies the token, is sealed, and is down', async ({
+  onTestFinished,
+}) => {
   const node = await startTestNode({ hasTls: true });
   onTestFinished(() => node.close());
   const doctor = async (token = node.rootToken, args = ['doctor'], skipVerify = 'true'): Promise<string> => {
@@ -154,7 +156,9 @@ test('a node is diagnosed while it runs, has a failing job, denies the token, is
   expect(await node.data('GET', 'sys/diagnostics')).toMatchObject({ nodes: [{ failing_jobs: [] }] });
   // A running node does not expose its host, and no request can store a record that makes a job fail.
   using reads = vi.spyOn(Host.prototype, 'confirmRead');
-  const principal: string = Object((await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body).auth.client_token;
+  const principal: string = Object(
+    (await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body,
+  ).auth.client_token;
   const repair = await createStuckAccount(reads.mock.contexts[0] as Host, 'pki/', principal);
   await node.data('POST', 'sys/containment/contain', { principal });
   await expect.poll(() => doctor()).toMatch(/^2 .*the revocation of contained credentials in pki\/ keeps failing/s);

@@ -48,11 +48,12 @@ function verifyPostgresql(typeOid: number, rows: string, network = createNetwork
   const columns = names.map((name) => `${name}${'\0'.repeat(7)}${encodeInteger(typeOid, 4)}${'\0'.repeat(8)}`);
   const ready = encodeMessage('Z', 'I');
   const description = encodeMessage('T', encodeInteger(columns.length, 2) + columns.join(''));
-  return verify('postgresql', '', [
-    encodeMessage('R', '\0\0\0\0') + ready,
-    description + rows + encodeMessage('C', 'SELECT 1\0') + ready,
-    ready,
-  ], network);
+  return verify(
+    'postgresql',
+    '',
+    [encodeMessage('R', '\0\0\0\0') + ready, description + rows + encodeMessage('C', 'SELECT 1\0') + ready, ready],
+    network,
+  );
 }
 
 test('rejects a small PostgreSQL response with many columns and many empty rows', async () => {
@@ -102,7 +103,9 @@ test("limits the sum of a tenant's large results, but not its small ones", async
   const network = createNetwork();
   const rows = encodeMessage('D', '\0\0').repeat(1_200);
   await verifyPostgresql(25, rows, network);
-  const results = await Promise.all(Array.from({ length: 20 }, () => verifyPostgresql(25, rows, network).then(() => '', String)));
+  const results = await Promise.all(
+    Array.from({ length: 20 }, () => verifyPostgresql(25, rows, network).then(() => '', String)),
+  );
   expect(results.join()).toContain('too much data');
   await verifyPostgresql(25, '', network);
 });
@@ -121,7 +124,9 @@ test("derives a tenant's SCRAM keys one at a time, because disk writes use the s
     encodeMessage('R', `\0\0\0\x0br=${request.split(',r=')[1]}x,s=c2FsdA==,i=50000`);
   const responses = [encodeMessage('R', '\0\0\0\x0aSCRAM-SHA-256\0\0'), challenge, encodeMessage('E', 'Mwrong\0\0')];
   const network = createNetwork();
-  await Promise.all(Array.from({ length: 4 }, () => expect(verify('postgresql', '', responses, network)).rejects.toThrow('wrong')));
+  await Promise.all(
+    Array.from({ length: 4 }, () => expect(verify('postgresql', '', responses, network)).rejects.toThrow('wrong')),
+  );
   expect(runningMax).toBe(1);
 });
 

@@ -25,8 +25,7 @@ export class ResultSizeLimit {
     this.#values += Math.max(1, columns);
     // `limitResponseSize` restarts its count at each write, and a server can make the driver write during a result.
     const bytes = this.#socket.bytesRead - this.#startBytes;
-    if (bytes > databaseResponseBytesMax)
-      this.reject(`the server response exceeds ${databaseResponseBytesMax} bytes`);
+    if (bytes > databaseResponseBytesMax) this.reject(`the server response exceeds ${databaseResponseBytesMax} bytes`);
     if (!(this.#values <= valuesPerResultMax)) this.reject(`the server response exceeds ${valuesPerResultMax} values`);
     const error = this.#isRejected ? undefined : this.#meter?.(bytes, this.#values);
     if (error !== undefined) this.reject(error.message);

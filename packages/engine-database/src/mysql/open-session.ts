@@ -51,7 +51,7 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   );
   // Set `_host` so that Node.js verifies the server certificate against `serverName`. The MySQL driver does not pass
   // that name to TLS if it is an IP address.
-  const stream = Object.assign(socket, { _host: serverName });
+  const stream = Object.assign(address.network.budget?.paceReads(socket) ?? socket, { _host: serverName });
   try {
     const driver = createConnection({
       ...login,
@@ -93,9 +93,9 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
         const [rows] = await connection.query(text, [...values]);
         return Array.isArray(rows) ? rows.flatMap((row) => (isRow(row) ? [row] : [])) : [];
       },
-      isHealthy: () => isReusable && !stream.destroyed,
+      isHealthy: () => isReusable && !socket.destroyed,
       close: () => {
-        stream.setTimeout(connectTimeoutMs, () => stream.destroy());
+        socket.setTimeout(connectTimeoutMs, () => stream.destroy());
         void connection.end();
       },
       destroy: () => void stream.destroy(),

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
-import { outboundCiphers } from '@lockstep/net/tls-options';
+import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';

@@ -188,6 +188,7 @@ async function openStream(
       socket,
       { host: serverName, ...(isIP(serverName) === 0 ? { servername: serverName } : {}), ...tls.options },
       signal,
+      network.budget,
     );
   } catch (error) {
     socket.destroy();

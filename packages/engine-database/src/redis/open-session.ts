@@ -19,7 +19,7 @@ export async function openSession(
 ): Promise<RedisSession> {
   const socket = await openSocket(network, { host, port }, signal);
   try {
-    const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal);
+    const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal, network.budget);
     const reader = new SocketReader(stream);
     const command = async (args: readonly string[]): Promise<unknown> => {
       stream.write(encodeRedisCommand(args));

@@ -73,7 +73,11 @@ export function readRedisReply(reader: SocketReader, meter: ResponseMeter | unde
   return readValue(reader, 0, { values: 0, meter });
 }
 
-async function readValue(reader: SocketReader, depth: number, total: { values: number; readonly meter: ResponseMeter | undefined }): Promise<unknown> {
+async function readValue(
+  reader: SocketReader,
+  depth: number,
+  total: { values: number; readonly meter: ResponseMeter | undefined },
+): Promise<unknown> {
   const line = await reader.readLine();
   const [kind, rest] = [line[0], line.slice(1)];
   if (kind === '+') return rest;

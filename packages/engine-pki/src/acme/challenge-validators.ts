@@ -1,9 +1,11 @@
 // Validators for the DNS-01, HTTP-01 and TLS-ALPN-01 challenges.
 import { lookup, Resolver } from 'node:dns/promises';
-import { isIP, type Socket } from 'node:net';
+import { isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
+import { createReadPacer, outboundCiphers } from '@lockstep/contract/outbound-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseIpAddress } from '@lockstep/x509/general-names';
@@ -132,6 +134,9 @@ async function resolveAddresses(name: string, challenge: ChallengeParams): Promi
   return found;
 }
 
+/** An ACME client chooses the server, even in the root namespace. */
+const paceRootReads = createReadPacer();
+
 /**
  * Checks that the certificate served for the `acme-tls/1` protocol contains the key authorization digest (RFC 8737).
  */
@@ -143,7 +148,8 @@ export async function validateTlsAlpn01(challenge: ChallengeParams): Promise<Cha
   try {
     const deadline = AbortSignal.any([challenge.signal, AbortSignal.timeout(challengeTimeoutMs)]);
     const socket = await challenge.network.connect({ host: address, port: 443 }, deadline);
-    shown = await fetchPeerCertificate({ socket, servername }, challenge.signal);
+    const paceReads = challenge.network.budget?.paceReads ?? paceRootReads;
+    shown = await fetchPeerCertificate({ socket: paceReads(socket), servername }, challenge.signal);
   } catch (cause) {
     if (cause instanceof AddressDeniedError) return createDeniedError(challenge.name);
   }
@@ -155,12 +161,17 @@ export async function validateTlsAlpn01(challenge: ChallengeParams): Promise<Cha
 }
 
 function fetchPeerCertificate(
-  target: { readonly socket: Socket; readonly servername: string },
+  target: { readonly socket: Duplex; readonly servername: string },
   signal: AbortSignal,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     // The challenge certificate is self-signed, so only its content is checked.
-    const socket = connect({ ...target, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
+    const socket = connect({
+      ...target,
+      ciphers: outboundCiphers,
+      ALPNProtocols: ['acme-tls/1'],
+      rejectUnauthorized: false,
+    });
     const end = (certificate?: Buffer): void => {
       resolve(certificate);
       socket.destroy();

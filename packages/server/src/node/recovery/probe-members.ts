@@ -70,5 +70,5 @@ async function connect(url: URL, signal: AbortSignal): Promise<Socket> {
   const socket = await connectSocket({ host, port: Number(url.port || (isSecure ? 443 : 80)) }, signal);
   if (!isSecure) return socket;
   const name = isIP(host) === 0 ? { servername: host } : {};
-  return await upgradeToTls(socket, { ...name, rejectUnauthorized: false }, signal);
+  return await upgradeToTls(socket, { ...name, rejectUnauthorized: false }, signal, undefined);
 }
