@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
 import { expect, onTestFinished, test } from 'vitest';
+import { findGroupNames } from './directory-groups.ts';
 import { withLdapConnection } from './directory.ts';
 import { ldap } from './engine.ts';
 import { ldapConfigCodec } from './facts.generated.ts';
@@ -78,4 +79,13 @@ test("limits the sum of a tenant's large responses", async () => {
 
 test('does not multiply a long DN in a filter', () => {
   expect(() => renderFilter(`(a=${'{{.UserDN}}'.repeat(90)})`, { UserDN: '('.repeat(4_000) })).toThrow('filter');
+});
+
+test('rejects group names that no login could store, before it sorts them', async () => {
+  const entry = encode('30', `020102${encode('64', `${encode('04', '61'.repeat(15_000))}3000`)}`);
+  const url = await serve(entry.repeat(200) + encode('30', `020102${encode('65', '0a010004000400')}`));
+  const call = tryEngine(ldap, { random: randomBytes }).call();
+  const config = { ...ldapConfigCodec.initial, urls: [url], groupDn: 'dc=test', groupFilter: '(a=b)' };
+  const found = withLdapConnection(call, config, (directory) => findGroupNames(directory, config, { name: '', dn: '' }));
+  await expect(found.then(({ length }) => length)).rejects.toThrow('characters');
 });
