@@ -4,7 +4,7 @@ import { type Entry, type SearchOptions, SizeLimitExceededError } from 'ldapts';
 import { getAttributeValues, getDerefMode, isRefusal, type LdapConnection } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
 import { extractCommonName, renderFilter } from './filter.ts';
-import { concurrentGroupLookupsMax, groupsPerUserMax } from './limits.ts';
+import { concurrentGroupLookupsMax, groupNamesLengthMax, groupsPerUserMax } from './limits.ts';
 
 interface Member {
   readonly name: string;
@@ -33,6 +33,8 @@ export async function findGroupNames(
     // Use a `cn` value as is instead of parsing it as a DN. Otherwise a group named `cn=admins` would become `admins`.
     return config.groupAttribute.toLowerCase() === 'cn' ? values : mapYielding(values, parseName);
   });
+  if (names.flat().reduce((sum, { length }) => sum + length, 0) > groupNamesLengthMax)
+    throw new LockstepError('failed-precondition', `the user's group names exceed ${groupNamesLengthMax} characters`);
   const groups = [...new Set(names.flat())].sort();
   checkGroupCount(groups.length);
   return groups;

@@ -86,6 +86,8 @@ test('rejects group names that no login could store, before it sorts them', asyn
   const url = await serve(entry.repeat(200) + encode('30', `020102${encode('65', '0a010004000400')}`));
   const call = tryEngine(ldap, { random: randomBytes }).call();
   const config = { ...ldapConfigCodec.initial, urls: [url], groupDn: 'dc=test', groupFilter: '(a=b)' };
-  const found = withLdapConnection(call, config, (directory) => findGroupNames(directory, config, { name: '', dn: '' }));
+  const found = withLdapConnection(call, config, (directory) =>
+    findGroupNames(directory, config, { name: '', dn: '' }),
+  );
   await expect(found.then(({ length }) => length)).rejects.toThrow('characters');
 });

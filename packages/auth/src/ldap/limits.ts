@@ -28,3 +28,5 @@ export const bytesBetweenYieldsMax = 16_384;
 export const valueBytesMax = 16_000;
 /** Maximum total length of the values in a rendered filter. A template can repeat a DN that the server chooses. */
 export const filterValuesLengthMax = 16_384;
+/** Maximum total length of a user's group names. */
+export const groupNamesLengthMax: number = 256 * groupsPerUserMax;
