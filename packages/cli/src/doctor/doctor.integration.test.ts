@@ -1,10 +1,9 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Host } from '@lockstep/server/request/host';
 import { createStuckAccount } from '@lockstep/test/integration/containment/stuck-account.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { run } from '../program.ts';
 import { diagnoseCluster, type ClusterState } from './cluster.ts';
@@ -154,12 +153,10 @@ test('a node is diagnosed while it runs, has a failing job, denies the token, is
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'CA', key_type: 'ec', ttl: '1h' } });
   expect(await doctor()).toMatch(/^0 .*the CA of pki\/ does not rotate, and expires at/s);
   expect(await node.data('GET', 'sys/diagnostics')).toMatchObject({ nodes: [{ failing_jobs: [] }] });
-  // A running node does not expose its host, and no request can store a record that makes a job fail.
-  using reads = vi.spyOn(Host.prototype, 'confirmRead');
   const principal: string = Object(
     (await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body,
   ).auth.client_token;
-  const repair = await createStuckAccount(reads.mock.contexts[0] as Host, 'pki/', principal);
+  const repair = await createStuckAccount(node.server.host, 'pki/', principal);
   await node.data('POST', 'sys/containment/contain', { principal });
   await expect.poll(() => doctor()).toMatch(/^2 .*the revocation of contained credentials in pki\/ keeps failing/s);
   await repair();

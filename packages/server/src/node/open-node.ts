@@ -69,6 +69,8 @@ import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts
 import { defineClockStepAcceptor } from '../features/time/accept-route.ts';
 
 export interface RunningNode {
+  /** Lets an in-process test store records that no request can create. */
+  readonly host: Host;
   readonly httpPort: number;
   readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
@@ -425,6 +427,7 @@ async function startServing(
   campaignIfOnlyMember(consensus);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
+    host: node.host,
     httpPort: http.port,
     grpcPort: grpc.port,
     reopenAudit: () => node.host.audit.reopen(),
