@@ -244,7 +244,7 @@ export const folderImportRules: readonly FolderImportRule[] = [
   },
   {
     folder: 'packages/contract/src/',
-    mayImport: [/^packages\/contract\/src\//, /^node:(async_hooks|crypto|net|util)$/],
+    mayImport: [/^packages\/contract\/src\//, /^node:(async_hooks|crypto|net|stream|tls|util)$/],
     isForTests: false,
     because: 'the extension interface must have no dependencies',
   },

@@ -10,6 +10,14 @@ export async function upgradeToTls(
   signal: AbortSignal,
   budget: ResponseBudget | undefined,
 ): Promise<TLSSocket> {
-  const stream = budget?.paceReads(socket) ?? socket;
-  return await waitForSocket(connect({ ...normalizeTlsOptions(options), socket: stream }), 'secureConnect', signal);
+  return await waitForSocket(startTlsHandshake(socket, options, budget), 'secureConnect', signal);
+}
+
+/** Like {@link upgradeToTls}, for a library that waits for the handshake itself. */
+export function startTlsHandshake(
+  socket: Socket,
+  options: ConnectionOptions,
+  budget: ResponseBudget | undefined,
+): TLSSocket {
+  return connect({ ...normalizeTlsOptions(options), socket: budget?.paceReads(socket) ?? socket });
 }

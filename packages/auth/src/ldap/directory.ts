@@ -1,9 +1,9 @@
 // LDAP connection handling. Each login or renewal opens its own connection and closes it afterwards.
 import type { Socket } from 'node:net';
-import { type ConnectionOptions, connect, type SecureVersion, type TLSSocket } from 'node:tls';
+import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
-import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
+import { startTlsHandshake, upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
@@ -82,8 +82,7 @@ function createClient(config: LdapConfig, url: string, socket: Socket, { budget 
     isUsed = true;
     return socket;
   };
-  const startTls = (options?: ConnectionOptions): TLSSocket =>
-    connect({ ...options, socket: budget?.paceReads(socket) ?? socket });
+  const startTls = (options: ConnectionOptions = {}): TLSSocket => startTlsHandshake(socket, options, budget);
   return new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
