@@ -13,7 +13,14 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   contract: [],
 
   // Outbound HTTP, connection limits and IP addresses.
-  net: ['contract/cidr', 'contract/outbound-network', 'contract/until-aborted', 'contract/work-budget'],
+  net: [
+    'contract/cidr',
+    'contract/errors',
+    'contract/outbound-network',
+    'contract/outbound-tls',
+    'contract/until-aborted',
+    'contract/work-budget',
+  ],
 
   // Consensus is independent of secrets management.
   core: ['contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
@@ -237,7 +244,7 @@ export const folderImportRules: readonly FolderImportRule[] = [
   },
   {
     folder: 'packages/contract/src/',
-    mayImport: [/^packages\/contract\/src\//, /^node:(async_hooks|crypto|net|util)$/],
+    mayImport: [/^packages\/contract\/src\//, /^node:(async_hooks|crypto|net|stream|tls|util)$/],
     isForTests: false,
     because: 'the extension interface must have no dependencies',
   },

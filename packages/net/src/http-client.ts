@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { addAbortSignal } from 'node:stream';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
+import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 import type { buildConnector, Client, Dispatcher } from 'undici';
 import { SecureContextCache } from './tls-options.ts';
 
@@ -56,7 +57,7 @@ export class HttpClient {
     const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
     if (idle !== undefined) return idle;
     const closed = new AbortController();
-    const tls = ca === undefined ? {} : { secureContext: this.#contexts.get({ ca }) };
+    const tls = ca === undefined ? { ciphers: outboundCiphers } : { secureContext: this.#contexts.get({ ca }) };
     // undici would verify the certificate for the name in the Host header, which a client of the node may have chosen.
     const verifyName: typeof checkServerIdentity = (_, certificate) =>
       checkServerIdentity(hostname.replace(/^\[|\]$/g, ''), certificate);
@@ -77,9 +78,11 @@ export class HttpClient {
             ? options
             : createConnector(network, options, allowance)
           : (_, done) =>
-              queueMicrotask(() =>
-                socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
-              ),
+              queueMicrotask(() => {
+                if (socket.destroyed) return done(new Error('connection closed'), null);
+                done(null, socket);
+                enforceAllowance(socket, allowance);
+              }),
     });
     client.on('disconnect', () => this.#takeIdle((each) => each.client === client)?.destroy());
     const destroy = (): void => {
@@ -139,13 +142,15 @@ const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
 /** Allowance for a response's headers. The body counts twice, to allow for the framing of its chunks. */
 const overheadBytesMax = 128 * 1024;
+/** The number of values as which a chunk or an interim response counts in a tenant's budget. */
+const valuesPerPart = 4;
 
 interface Connection {
   /** Pool key. Requests share a connection only if they have the same origin, source address, CAs and network. */
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;
-  /** Bytes that the server may still send before the next request. Enforced on connections through a `network`. */
+  /** Bytes that the server may still send before the next request. Enforced on a request's `network` or `socket`. */
   readonly allowance: { bytes: number };
   isReusable: boolean;
 }
@@ -180,7 +185,8 @@ function createConnector(
       .connect({ host: target.hostname, port }, options.signal)
       .then((socket) => {
         addAbortSignal(options.signal, socket);
-        if (isSecure) connectTls({ ...target, httpSocket: socket }, done);
+        if (isSecure)
+          connectTls(Object.assign({ ...target }, { httpSocket: network.budget?.paceReads(socket) ?? socket }), done);
         else done(null, socket);
       })
       .catch((error: Error) => done(error, null));
@@ -207,15 +213,22 @@ function dispatch(connection: Connection, url: URL, request: HttpRequest): Promi
     let bytes = 0;
     const finish = (): void =>
       head === undefined ? reject(new Error('invalid HTTP status')) : resolve({ ...head, body: Buffer.concat(chunks) });
+    const meter = request.network?.budget?.createMeter();
+    let parts = 0;
+    const chargePart = (controller: Dispatcher.DispatchController): void => {
+      const error = meter?.(0, ++parts * valuesPerPart);
+      if (error !== undefined) controller.abort(error);
+    };
     const handler: Dispatcher.DispatchHandler = {
       onRequestStart: () => undefined,
-      onResponseStart: (_, status, headers) => {
-        if (status < 200) return;
+      onResponseStart: (controller, status, headers) => {
+        if (status < 200) return chargePart(controller);
         head = { status, headers };
         if (responseBytesMax === 'headers-only') finish();
       },
       onResponseData: (controller, chunk) => {
         if (responseBytesMax === 'headers-only') return;
+        chargePart(controller);
         bytes += chunk.length;
         if (bytes <= responseBytesMax) chunks.push(chunk);
         else controller.abort(new ResponseTooLargeError(`the response exceeds ${responseBytesMax} bytes`));

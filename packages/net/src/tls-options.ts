@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 
 /**
  * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:
@@ -14,6 +15,7 @@ export function normalizeTlsOptions({ servername, ...options }: ConnectionOption
   const { ca, cert, key } = options;
   const name = servername ?? options.host;
   return {
+    ciphers: outboundCiphers,
     ...options,
     ...(name === undefined ? {} : isIP(name) === 0 ? { servername: name } : { host: name }),
     ...(typeof ca === 'string' && ca !== '' ? { ca: normalizePem(ca), allowPartialTrustChain: true } : {}),

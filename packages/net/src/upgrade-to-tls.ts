@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { waitForSocket } from '@lockstep/contract/outbound-network';
+import { type ResponseBudget, waitForSocket } from '@lockstep/contract/outbound-network';
 import { normalizeTlsOptions } from './tls-options.ts';
 
 /** Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first. */
@@ -8,6 +8,16 @@ export async function upgradeToTls(
   socket: Socket,
   options: ConnectionOptions,
   signal: AbortSignal,
+  budget: ResponseBudget | undefined,
 ): Promise<TLSSocket> {
-  return await waitForSocket(connect({ ...normalizeTlsOptions(options), socket }), 'secureConnect', signal);
+  return await waitForSocket(startTlsHandshake(socket, options, budget), 'secureConnect', signal);
+}
+
+/** Like {@link upgradeToTls}, for a library that waits for the handshake itself. */
+export function startTlsHandshake(
+  socket: Socket,
+  options: ConnectionOptions,
+  budget: ResponseBudget | undefined,
+): TLSSocket {
+  return connect({ ...normalizeTlsOptions(options), socket: budget?.paceReads(socket) ?? socket });
 }

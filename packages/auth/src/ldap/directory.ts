@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
-import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
+import { startTlsHandshake, upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
@@ -34,7 +34,8 @@ export async function withLdapConnection<T>(
     try {
       const tls = (): ConnectionOptions => buildTlsOptions(config, url, contexts);
       const socket = await openSocket(call, config, { url, tls });
-      const client = createClient(config, url, socket);
+      const client = createClient(config, url, socket, call.network);
+      limitResponses(client, socket, call.network.budget?.createMeter());
       const disconnect = (): Promise<void> => client.unbind().catch(() => undefined);
       const abort = (): void => void disconnect();
       call.signal.addEventListener('abort', abort, { once: true });
@@ -69,10 +70,10 @@ async function openSocket(
   const signal = AbortSignal.any([call.signal, timeout]);
   const target = { host: getHost(server.url), port: Number(port || (tls === undefined ? 389 : 636)) };
   const socket = await call.network.connect(target, signal);
-  return tls === undefined ? socket : await upgradeToTls(socket, tls, signal);
+  return tls === undefined ? socket : await upgradeToTls(socket, tls, signal, call.network.budget);
 }
 
-function createClient(config: LdapConfig, url: string, socket: Socket): Client {
+function createClient(config: LdapConfig, url: string, socket: Socket, { budget }: Call['network']): Client {
   let isUsed = false;
   // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
   // StartTLS.
@@ -81,14 +82,13 @@ function createClient(config: LdapConfig, url: string, socket: Socket): Client {
     isUsed = true;
     return socket;
   };
-  const client = new Client({
+  const startTls = (options: ConnectionOptions = {}): TLSSocket => startTlsHandshake(socket, options, budget);
+  return new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
     createConnection: takeSocket,
-    ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
+    createSecureConnection: (url.startsWith('ldaps:') ? takeSocket : startTls) as () => TLSSocket,
   });
-  limitResponses(client, socket);
-  return client;
 }
 
 function toTimeoutMs(seconds: number, defaultSeconds: number): number {

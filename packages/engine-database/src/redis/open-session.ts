@@ -19,11 +19,11 @@ export async function openSession(
 ): Promise<RedisSession> {
   const socket = await openSocket(network, { host, port }, signal);
   try {
-    const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal);
+    const stream = tls === undefined ? socket : await upgradeToTls(socket, { host, ...tls }, signal, network.budget);
     const reader = new SocketReader(stream);
     const command = async (args: readonly string[]): Promise<unknown> => {
       stream.write(encodeRedisCommand(args));
-      return await readRedisReply(reader);
+      return await readRedisReply(reader, network.budget?.createMeter());
     };
     await untilAborted(command(['AUTH', username, password]), signal);
     const destroy = (): void => void stream.destroy();
