@@ -1,12 +1,12 @@
 // A tenant's servers cannot block a node.
-import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { constants, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
+import { createSecureContext, type SecureContext, type SecureVersion, TLSSocket } from 'node:tls';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import * as der from '@lockstep/x509/der';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 
 const node = await startTestNode();
@@ -100,7 +100,7 @@ test.for(clients)(
 );
 
 /** Each issuer has an RSA exponent of 3,000 bits. Node.js verifies every signature, even in an untrusted chain. */
-function createExpensiveContext(): SecureContext {
+function createExpensiveContext(certificates = 6, maxVersion: SecureVersion = 'TLSv1.3'): SecureContext {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const { sequence, bitString } = der;
   const identify = (arc: number) => sequence(der.oid(`1.2.840.113549.1.1.${arc}`), der.derNull);
@@ -109,12 +109,17 @@ function createExpensiveContext(): SecureContext {
   const numbers = [384, 383].map((length) => der.integerFromBytes(Buffer.alloc(length, 0x7f)));
   const issuerKey = sequence(identify(1), bitString(der.encode(sequence(...numbers))));
   const validity = sequence(der.encodeTime(0), der.encodeTime(2 ** 42));
-  const chain = Array.from({ length: 6 }, (_, at) => {
+  const chain = Array.from({ length: certificates }, (_, at) => {
     const key = at === 0 ? publicKey.export({ type: 'spki', format: 'der' }) : issuerKey;
     const body = sequence(der.integer(1), identify(11), name(at + 1), validity, name(at), key);
     return new X509Certificate(der.encode(sequence(body, identify(11), bitString(Buffer.alloc(384, 1))))).toString();
   });
-  return createSecureContext({ cert: chain.join(''), key: privateKey.export({ type: 'pkcs8', format: 'pem' }) });
+  return createSecureContext({
+    maxVersion,
+    secureOptions: constants.SSL_OP_NO_SESSION_RESUMPTION_ON_RENEGOTIATION,
+    cert: chain.join(''),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
+  });
 }
 
 test.for(clients)('the %s client verifies expensive certificate chains in separate turns', async ([name, connect]) => {
@@ -141,4 +146,53 @@ test.for(clients)('the %s client verifies expensive certificate chains in separa
   const address = await serve(respond, name === 'MySQL' ? mysqlGreeting : '');
   await Promise.all(Array.from({ length: count }, () => connect(address)));
   expect(turns.getLargestShare()).toBeLessThan(0.45);
+});
+
+/** Like `serve`, but passes the server's side of each TLS connection to `onSecure` after its first handshake. */
+function serveTls(secureContext: SecureContext, onSecure: (server: TLSSocket) => void, greeting = ''): Promise<string> {
+  return serve((socket, data) => {
+    const start = data.indexOf('160301', 'hex');
+    if (start < 0) return;
+    socket.removeAllListeners('data').pause().unshift(data.subarray(start));
+    const server = new TLSSocket(socket, { isServer: true, secureContext });
+    server.on('error', () => server.destroy()).once('secure', () => onSecure(server));
+  }, greeting);
+}
+
+test.for(clients)('the %s client does not verify a chain of 50 KB', async ([name, connect]) => {
+  // In TLS 1.2, the server completes the handshake before Node.js rejects its chain.
+  const onSecure = vi.fn();
+  await connect(await serveTls(createExpensiveContext(40, 'TLSv1.2'), onSecure, name === 'MySQL' ? mysqlGreeting : ''));
+  expect(onSecure.mock.calls.length).toBe(0);
+});
+
+const verifyInsecureRedis = (address: string) =>
+  verify('redis', { host: '127.0.0.1', port: address.split(':')[1]!, tls: true, insecure_tls: true });
+
+test('the encrypted records of a TLS 1.3 handshake count toward its limit', async () => {
+  const address = await serveTls(createExpensiveContext(40), (server) => server.end());
+  expect((await verifyInsecureRedis(address)).text).toContain('TLS handshake exceeds');
+});
+
+test('a renegotiation counts toward the limit of the handshake', async () => {
+  const onRenegotiated = vi.fn((server: TLSSocket) => server.end());
+  const address = await serveTls(createExpensiveContext(15, 'TLSv1.2'), (server) =>
+    server.once('data', () => server.renegotiate({}, () => onRenegotiated(server))),
+  );
+  await verifyInsecureRedis(address);
+  expect(onRenegotiated.mock.calls.length).toBe(0);
+});
+
+test.for(['TLSv1.2', 'TLSv1.3'] as const)('data does not count toward the limit of a %s handshake', async (version) => {
+  const address = await serveTls(createExpensiveContext(15, version), (server) =>
+    server.once('data', () => server.end(`*2\r\n$100000\r\n${'a'.repeat(100_000)}\r\n-ERR last value\r\n`)),
+  );
+  expect((await verifyInsecureRedis(address)).text).toContain('last value');
+});
+
+test("the error of an HTTP request names the tenant's exhausted budget", async () => {
+  const response = `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(300_000)}0\r\n\r\n`;
+  const address = await serve((socket) => socket.end(response));
+  await node.data('POST', 't/sys/auth/cert', { type: 'cert' });
+  expect((await post('auth/cert/crls/a', { url: `http://${address}` })).text).toContain('too much data');
 });

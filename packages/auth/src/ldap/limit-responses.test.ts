@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { inspect } from 'node:util';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { createTestNetwork } from '@lockstep/net/restricted-network.fixture';
@@ -18,10 +18,13 @@ const encode = (tag: string, content: string): string =>
 const encodeReference = (content: string): string => encode('30', `020102${encode('73', content)}`);
 
 /** Starts a server that sends `response`, given in hex, after the first request. Returns its URL. */
-async function serve(response: string): Promise<string> {
+async function serve(response: string, onNextRequest?: (socket: Socket) => void): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
-    socket.once('data', () => socket.end(response, 'hex'));
+    socket.once('data', () => {
+      if (onNextRequest === undefined) socket.end(response, 'hex');
+      else socket.once('data', () => onNextRequest(socket)).write(response, 'hex');
+    });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
@@ -74,7 +77,9 @@ test("limits the sum of a tenant's large responses", async () => {
   const network = createTestNetwork('127.0.0.1/32');
   const dns = Array.from({ length: 2_000 }, () => 'a'.repeat(4_000));
   expect(await search(dns, network)).toBe('ok');
-  expect((await Promise.all(Array.from({ length: 12 }, () => search(dns, network)))).join()).toContain('too much data');
+  expect((await Promise.all(Array.from({ length: 12 }, () => search(dns, network)))).join()).toContain(
+    "LockstepError: this namespace's servers send too much data",
+  );
 });
 
 test('does not multiply a long DN in a filter', () => {
@@ -90,4 +95,26 @@ test('rejects group names that no login could store, before it sorts them', asyn
     findGroupNames(directory, config, { name: '', dn: '' }),
   );
   await expect(found.then(({ length }) => length)).rejects.toThrow('characters');
+});
+
+test.each<[string, (socket: Socket, request: AbortController) => void]>([
+  ['the request is aborted during the handshake', (_, request) => request.abort()],
+  [
+    'the server sends an invalid record and resets the connection',
+    (socket) => {
+      socket.write('160303000463000000', 'hex');
+      socket.resetAndDestroy();
+    },
+  ],
+])('StartTLS fails without an uncaught error if %s', async (_name, onHello) => {
+  const request = new AbortController();
+  const url = await serve(encode('30', `020102${encode('78', '0a010004000400')}`), (socket) =>
+    onHello(socket, request),
+  );
+  const call = tryEngine(ldap, { random: randomBytes, network: createTestNetwork('127.0.0.1/32') }).call();
+  const config = { ...ldapConfigCodec.initial, urls: [url], startsTls: true };
+  const result = withLdapConnection({ ...call, signal: request.signal }, config, (directory) =>
+    directory.bind('a', 'b'),
+  );
+  await expect(result).rejects.toThrow('no LDAP server responded');
 });
