@@ -42,7 +42,7 @@ export interface OutboundNetwork {
 
 /** Bounds the total work that a tenant's servers cause. Limits on one response multiply with the connections. */
 export interface ResponseBudget {
-  /** Apply it to a socket before its TLS handshake. */
+  /** Apply it to a socket before its TLS handshake, and then call `limitHandshake`. */
   readonly paceReads: ReadPacer;
   /** Returns the meter for one response. */
   readonly createMeter: () => ResponseMeter;
@@ -55,7 +55,10 @@ export interface ResponseBudget {
 }
 
 /** Takes the bytes and parsed values of a response so far. Returns an error if they exceed the tenant's budget. */
-export type ResponseMeter = (bytes: number, values: number) => Error | undefined;
+export type ResponseMeter = (bytes: number, values: number) => ResponseBudgetError | undefined;
+
+/** A tenant's servers have exhausted its budget. The message names no server, so any client may see it. */
+export class ResponseBudgetError extends Error {}
 
 /**
  * A namespace may not connect to a target. The code is `unavailable`, so that engines treat the target like any other

@@ -1,7 +1,7 @@
 // Bounds the work that an untrusted server can cause in a TLS client.
 import type { Socket } from 'node:net';
 import { Duplex, Writable } from 'node:stream';
-import { DEFAULT_CIPHERS } from 'node:tls';
+import { DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 
 /**
  * The cipher suites of outbound connections. As in Go's crypto/tls, there is no DHE: the server chooses its group, and one
@@ -18,7 +18,8 @@ const burstMs = 10;
 
 /**
  * Returns a pacer, whose sockets share a limit on the time that their data takes to process. Node.js verifies every
- * signature of a server's chain as soon as it is read, which can take half a second for each connection.
+ * signature of a server's chain as soon as it is read, which can take half a second for each connection, even
+ * with {@link limitHandshake}.
  */
 export function createReadPacer(): ReadPacer {
   const waiting: (() => void)[] = [];
@@ -65,9 +66,48 @@ function wrapSocket(socket: Socket, schedule: (read: () => void) => void): Duple
     }
   };
   const sink = new Writable({ write: (chunk: Buffer, _, done) => schedule(() => deliver(chunk, done)) });
-  socket.pipe(sink).once('finish', () => stream.push(null));
+  const destroy = (): void => void stream.destroy(socket.errored ?? undefined);
+  socket.pipe(sink).once('finish', () => (socket.readableEnded ? stream.push(null) : destroy()));
   socket.once('close', () => {
-    if (!socket.readableEnded) stream.destroy(socket.errored ?? undefined);
+    if (socket.readableEnded) return;
+    // Some servers reset the connection after a complete response, which may still wait.
+    if (Reflect.get(socket.errored ?? {}, 'code') === 'ECONNRESET') sink.end();
+    else destroy();
   });
   return stream.on('error', () => undefined);
+}
+
+/** OpenSSL accepts a chain of 100 KiB, which can take longer to verify than Raft's election timeout. */
+const handshakeBytesMax = 32 * 1024;
+/** A record starts with its type, a version and a 16-bit length (RFC 8446, section 5.1). */
+const recordHeaderBytes = 5;
+const handshakeRecordType = 22;
+
+/**
+ * Destroys `secure` before it reads more than 32 KiB in handshakes, including renegotiations. The error has the code
+ * `TLS_HANDSHAKE_TOO_LARGE`. Call it directly after `tls.connect`.
+ *
+ * @param stream - The `socket` option of `secure`. The limit applies only if a {@link ReadPacer} returned it.
+ */
+export function limitHandshake(stream: Duplex, secure: TLSSocket): void {
+  const header = Buffer.alloc(recordHeaderBytes);
+  let [at, filled, bytes, isEstablished] = [0, 0, 0, false];
+  secure.once('secureConnect', () => {
+    isEstablished = true;
+  });
+  stream.prependListener('data', (chunk: Buffer) => {
+    while (at < chunk.length) {
+      header[filled++] = chunk.readUInt8(at++);
+      if (filled < recordHeaderBytes) continue;
+      const length = header.readUInt16BE(3);
+      // TLS 1.3 sends its handshake in records with the type of application data, but it cannot renegotiate.
+      if (!isEstablished || header[0] === handshakeRecordType) bytes += length;
+      at += length;
+      filled = 0;
+    }
+    at -= chunk.length;
+    if (bytes <= handshakeBytesMax) return;
+    const error = new Error(`the server's TLS handshake exceeds ${handshakeBytesMax} bytes`);
+    secure.destroy(Object.assign(error, { code: 'TLS_HANDSHAKE_TOO_LARGE' }));
+  });
 }

@@ -1,9 +1,10 @@
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
+import { checkServerIdentity, TLSSocket } from 'node:tls';
 import { addAbortSignal } from 'node:stream';
+import { assert } from '@lockstep/contract/errors';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
-import { outboundCiphers } from '@lockstep/contract/outbound-tls';
+import { limitHandshake, outboundCiphers } from '@lockstep/contract/outbound-tls';
 import type { buildConnector, Client, Dispatcher } from 'undici';
 import { SecureContextCache } from './tls-options.ts';
 
@@ -185,9 +186,11 @@ function createConnector(
       .connect({ host: target.hostname, port }, options.signal)
       .then((socket) => {
         addAbortSignal(options.signal, socket);
-        if (isSecure)
-          connectTls(Object.assign({ ...target }, { httpSocket: network.budget?.paceReads(socket) ?? socket }), done);
-        else done(null, socket);
+        if (!isSecure) return done(null, socket);
+        const httpSocket = network.budget?.paceReads(socket) ?? socket;
+        const secure: unknown = connectTls(Object.assign({ ...target }, { httpSocket }), done);
+        assert(secure instanceof TLSSocket, "undici's connector returns its socket");
+        return limitHandshake(httpSocket, secure);
       })
       .catch((error: Error) => done(error, null));
   };

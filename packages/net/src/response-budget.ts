@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ResponseBudget, ResponseMeter } from '@lockstep/contract/outbound-network';
+import { type ResponseBudget, ResponseBudgetError, type ResponseMeter } from '@lockstep/contract/outbound-network';
 import { createReadPacer } from '@lockstep/contract/outbound-tls';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
@@ -26,7 +26,8 @@ export function createResponseBudget(): ResponseBudget {
       const nowMs = performance.now();
       available = Math.min(burstBytes, available + (nowMs - refilledAtMs) * refillBytesPerMs);
       refilledAtMs = nowMs;
-      if (cost > available) return new Error("this namespace's servers send too much data; try again later");
+      if (cost > available)
+        return new ResponseBudgetError("this namespace's servers send too much data; try again later");
       available -= cost;
       charged += cost;
       return undefined;

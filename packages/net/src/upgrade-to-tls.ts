@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { type ResponseBudget, waitForSocket } from '@lockstep/contract/outbound-network';
+import { limitHandshake } from '@lockstep/contract/outbound-tls';
 import { normalizeTlsOptions } from './tls-options.ts';
 
 /** Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first. */
@@ -19,5 +20,8 @@ export function startTlsHandshake(
   options: ConnectionOptions,
   budget: ResponseBudget | undefined,
 ): TLSSocket {
-  return connect({ ...normalizeTlsOptions(options), socket: budget?.paceReads(socket) ?? socket });
+  const stream = budget?.paceReads(socket) ?? socket;
+  const secure = connect({ ...normalizeTlsOptions(options), socket: stream });
+  limitHandshake(stream, secure);
+  return secure;
 }

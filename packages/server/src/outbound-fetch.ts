@@ -1,6 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
-import { AddressDeniedError, type OutboundNetwork, type ResponseBudget } from '@lockstep/contract/outbound-network';
+import {
+  AddressDeniedError,
+  type OutboundNetwork,
+  type ResponseBudget,
+  ResponseBudgetError,
+} from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
 import { outboundResponseBytesMax, unqueuedResponseBytesMax } from './limits.ts';
@@ -26,6 +31,7 @@ export async function outboundFetch(
   const request = { method, headers: { accept: 'application/json', ...init.headers }, body, ca, signal, network };
   const response = await client.request(target, { ...request, responseBytesMax: bytesMax }).catch((cause: unknown) => {
     if (cause instanceof AddressDeniedError) throw cause;
+    if (cause instanceof ResponseBudgetError) throw new LockstepError('unavailable', cause.message);
     if (cause instanceof ResponseTooLargeError)
       throw new LockstepError('unavailable', `${target.host} returned more than ${bytesMax} bytes`);
     throw new LockstepError('unavailable', `no answer from ${target.host}${describeFailure(cause, signal)}`, { cause });

@@ -2,10 +2,11 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions, SecureVersion, TLSSocket } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
-import { AddressDeniedError } from '@lockstep/contract/outbound-network';
+import { AddressDeniedError, ResponseBudgetError } from '@lockstep/contract/outbound-network';
 import { startTlsHandshake, upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
 import { normalizeTlsOptions, SecureContextCache } from '@lockstep/net/tls-options';
 import type { LdapConfig } from './facts.generated.ts';
@@ -40,8 +41,13 @@ export async function withLdapConnection<T>(
       const abort = (): void => void disconnect();
       call.signal.addEventListener('abort', abort, { once: true });
       try {
-        if (config.startsTls && !url.startsWith('ldaps:')) await client.startTLS(tls());
+        // The library does not notice if the socket closes during the handshake.
+        if (config.startsTls && !url.startsWith('ldaps:')) await untilAborted(client.startTLS(tls()), call.signal);
         return await operation(client);
+      } catch (error) {
+        throw socket.errored instanceof ResponseBudgetError
+          ? new LockstepError('unavailable', socket.errored.message)
+          : error;
       } finally {
         call.signal.removeEventListener('abort', abort);
         await disconnect();
@@ -82,7 +88,11 @@ function createClient(config: LdapConfig, url: string, socket: Socket, { budget 
     isUsed = true;
     return socket;
   };
-  const startTls = (options: ConnectionOptions = {}): TLSSocket => startTlsHandshake(socket, options, budget);
+  const startTls = (options: ConnectionOptions = {}): TLSSocket => {
+    const secure = startTlsHandshake(socket, options, budget).on('error', () => undefined);
+    // The library removes all listeners after the first error, so a second error would crash the process.
+    return Object.assign(secure, { removeAllListeners: () => secure });
+  };
   return new Client({
     url,
     timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),

@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import type { Duplex } from 'node:stream';
+import { limitHandshake } from '@lockstep/contract/outbound-tls';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
@@ -71,6 +73,7 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
         return parse();
       },
     });
+    limitDriverHandshake(driver, stream);
     const limit = limitPackets(driver, socket, address.network.budget);
     let isReusable = true;
     const markBroken = (): void => {
@@ -106,6 +109,15 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
     stream.destroy();
     throw error;
   }
+}
+
+/** The driver starts TLS itself, and then replaces its `stream` with the TLS socket. */
+function limitDriverHandshake(driver: object, stream: Duplex): void {
+  const start: (onSecure: unknown) => void = Reflect.get(driver, 'startTLS').bind(driver);
+  Reflect.set(driver, 'startTLS', (onSecure: unknown): void => {
+    start(onSecure);
+    limitHandshake(stream, Reflect.get(driver, 'stream'));
+  });
 }
 
 /** Matches statements that may change session state. A connection that ran one is not reused. */

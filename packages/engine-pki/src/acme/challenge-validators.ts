@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
-import { createReadPacer, outboundCiphers } from '@lockstep/contract/outbound-tls';
+import { createReadPacer, limitHandshake, outboundCiphers } from '@lockstep/contract/outbound-tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseIpAddress } from '@lockstep/x509/general-names';
@@ -172,6 +172,7 @@ function fetchPeerCertificate(
       ALPNProtocols: ['acme-tls/1'],
       rejectUnauthorized: false,
     });
+    limitHandshake(target.socket, socket);
     const end = (certificate?: Buffer): void => {
       resolve(certificate);
       socket.destroy();
