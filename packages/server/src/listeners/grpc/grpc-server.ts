@@ -148,7 +148,9 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
           connections.closeAll();
         });
       }, options.closeGraceMs ?? listenerShutdownGraceMs);
-      await Promise.all([acceptor.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+      // Wait only for the connections. After malformed traffic, an HTTP/2 session may never report its end.
+      server.tryShutdown(() => undefined);
+      await acceptor.close();
       clearTimeout(forceTimer);
     },
   };
