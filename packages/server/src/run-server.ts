@@ -14,7 +14,8 @@ import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts
 import { toErrorLogFields, type Logger, type RootLogger } from './telemetry/log.ts';
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
-import { type RunningNode, openNode } from './node/open-node.ts';
+import { openNode } from './node/open-node.ts';
+import type { RunningNode } from './node/running-node.ts';
 import { finishPromotion } from './node/recovery/finish-promotion.ts';
 import { formatLocalUrl } from './node/listener-config.ts';
 import { describeStartFailure, isVersionMismatch } from './node/start-failure.ts';

@@ -6,7 +6,7 @@ import { type AdminRequest, type AdminResponse, sendAdminRequest } from '@lockst
 import type { DevNodeFiles } from '@lockstep/dev-cluster/cluster-files';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
-import type { RunningNode } from '@lockstep/server/node/open-node';
+import type { RunningNode } from '@lockstep/server/node/running-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
 import { takeLock } from './machine-lock.ts';

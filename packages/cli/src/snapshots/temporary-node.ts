@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import type { RunningNode } from '@lockstep/server/node/open-node';
+import type { RunningNode } from '@lockstep/server/node/running-node';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readSealSettings } from '../bootstrap/node-config-file.ts';

@@ -1,6 +1,5 @@
 import { uptime } from 'node:os';
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { Secret } from '@lockstep/contract/secret';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
@@ -67,26 +66,7 @@ import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
 import { defineClockStepAcceptor } from '../features/time/accept-route.ts';
-
-export interface RunningNode {
-  /** Lets an in-process test store records that no request can create. */
-  readonly host: Host;
-  readonly httpPort: number;
-  readonly grpcPort: number;
-  /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
-  readonly reopenAudit: () => Promise<void>;
-  /** Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects. */
-  readonly reloadCertificates: () => Promise<void>;
-  /**
-   * Creates a root token for a program that runs this node in-process, such as the command that inspects a snapshot.
-   */
-  readonly createRootToken: () => Promise<Secret>;
-  /** Initializes the cluster with this root token, unless it is already initialized. */
-  readonly initialize: (rootToken: Secret) => Promise<void>;
-  /** Transfers leadership, if this node has it. */
-  readonly stepDown: () => Promise<void>;
-  readonly close: () => Promise<void>;
-}
+import type { RunningNode } from './running-node.ts';
 
 /**
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.

@@ -1,0 +1,23 @@
+import type { Secret } from '@lockstep/contract/secret';
+import type { Host } from '../request/host.ts';
+
+/** A node that `openNode` has started. */
+export interface RunningNode {
+  /** Lets an in-process test store records that no request can create. */
+  readonly host: Host;
+  readonly httpPort: number;
+  readonly grpcPort: number;
+  /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
+  readonly reopenAudit: () => Promise<void>;
+  /** Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects. */
+  readonly reloadCertificates: () => Promise<void>;
+  /**
+   * Creates a root token for a program that runs this node in-process, such as the command that inspects a snapshot.
+   */
+  readonly createRootToken: () => Promise<Secret>;
+  /** Initializes the cluster with this root token, unless it is already initialized. */
+  readonly initialize: (rootToken: Secret) => Promise<void>;
+  /** Transfers leadership, if this node has it. */
+  readonly stepDown: () => Promise<void>;
+  readonly close: () => Promise<void>;
+}
