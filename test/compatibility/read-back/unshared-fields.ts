@@ -29,9 +29,9 @@ const nullableFields: Exceptions = {
   'a protocol defines the request, which stores no setting':
     /(?:acme\/\S+|callback|provider\/\S+\/(?:authorize|token)|cluster\/(?:admit|gather)) \w+$/,
   'the key is checked before the fields, and the request stores no setting':
-    /(?:break-glass|regions\/promote|time\/rewind) \w+$/,
+    /(?:break-glass|regions\/promote|time\/(?:accept|rewind)) \w+$/,
   'the name stands for the whole body':
-    /(?:\{path\} (?:value|secret)|wrap values|details|services\/\S+ body|cel\/\S+ request)$/,
+    /(?:\{path\} (?:value|secret)|wrap values|details|service(?:-owner)?s\/\S+ body|cel\/\S+ request)$/,
 };
 
 /** Vault's fields that Lockstep may ignore, because they restrict nothing. */
