@@ -7,7 +7,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, listPaths } from '../containment/fleet.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, readCheck } from './diagnosis.fixture.ts';
-import { job, logInAsJob, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+import { job, logInAsJob, logInOnHost, manageServices, prepareNamespace, reportBundles, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
@@ -36,7 +36,7 @@ async function createShop(given?: Session) {
   await prepareNamespace(admin);
   await admin.write(secret, { data: { key: 'one' } });
   const [ann, bob] = [await admin.logIn('ann'), await admin.logIn('bob')];
-  const policy = manageServices + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
+  const policy = manageServices + reportBundles + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
   await admin.write('sys/policies/acl/shop', { policy });
   await admin.write('identity/group/name/shop', { policies: 'shop', member_entity_ids: [ann.entityId, bob.entityId] });
   return { admin, ann: ann.session, bob: bob.session, operator: new Client({ node, namespace: admin.namespace }) };
@@ -220,6 +220,24 @@ describe.concurrent('a service that keeps running', () => {
     expect(await canRead(service)).toBe(false);
     expect(listPaths((await operator.waitForScan(id)).replace)).toContain(secret);
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+  });
+
+  test.for<[string, string, Record<string, unknown>]>([
+    ['its auth method moves', 'sys/remount', { from: 'auth/jwt', to: 'auth/old' }],
+    ['its owner leaves the group with the record', 'identity/group/name/parent', { member_group_ids: [] }],
+  ])('loses its certificates, and has its reads listed, once %s', async ([, changedPath, change]) => {
+    const { admin, ann, operator } = await createShop();
+    const memberIds = [await admin.read('data.id', 'identity/group/name/shop')];
+    await admin.write('identity/group/name/parent', { member_group_ids: memberIds });
+    await admin.write('sys/service-owners/parent', { runs_on: [stolen.runs_on] });
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    await canRead(service);
+    const serial = await issueCertificate(service);
+    const { id } = (await operator.contain(ann.token)).containment;
+    await admin.write(changedPath, change);
+    await expect.poll(() => admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    expect(listPaths((await operator.waitForScan(id)).replace)).toContain(secret);
   });
 
   test.for(['moved', 'deleted'])('does not regain its credentials if it is suspended, and then %s', async (how) => {

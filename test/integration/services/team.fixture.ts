@@ -14,6 +14,8 @@ export const jobIssuerConfig: { readonly [name: string]: unknown } = {
 export const rule = (path: string, capabilities: string, more = ''): string =>
   `path "${path}" {\n capabilities = ${JSON.stringify(capabilities.split(' '))}\n ${more}\n}\n`;
 export const manageServices: string = rule('sys/services/shop-*', 'create read update delete');
+export const reportBundles: string =
+  rule('pki/trust-bundle/report', 'update delete') + rule('spiffe/trust_bundle/report', 'update delete');
 
 /** Enables the mounts that services use in the administrator's namespace. `pki/roles/web` allows subdomains of example.com. */
 export async function prepareNamespace(admin: Session): Promise<void> {
@@ -49,7 +51,7 @@ export async function createShopTenant(
 ): Promise<{ readonly admin: Session; readonly team: Session }> {
   const admin = await root.createTenant(name);
   await prepareNamespace(admin);
-  const policy = manageServices + rule('flat/shop/*', 'read') + rule('pki/issue/web', 'update');
+  const policy = manageServices + reportBundles + rule('flat/shop/*', 'read') + rule('pki/issue/web', 'update');
   return { admin, team: await createTeam(admin, 'shop', policy) };
 }
 

@@ -8,7 +8,7 @@ import {
   readScan,
 } from '@lockstep/auth/token/containment/records';
 import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
-import { rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace, TimeMs } from '@lockstep/contract/ids';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
@@ -27,9 +27,10 @@ import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './l
 import { type RevocationResult, revokeMatching } from './revoke-matching.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
+import { SuspensionMonitor } from './suspension-monitor.ts';
 
 interface ScannerOptions {
-  readonly host: ItemSearch['host'] & CarryoverHost & Pick<Host, 'jobFailures'>;
+  readonly host: ItemSearch['host'] & CarryoverHost & Pick<Host, 'jobFailures' | 'estimateNowMs'>;
   readonly flushMembers: FlushMembers;
   /** Aborts when the node stops. */
   readonly signal: AbortSignal;
@@ -59,6 +60,7 @@ const isScanProblem = (problem: string): boolean => Object.values(scanProblems).
  */
 export class ContainmentScanner {
   readonly #options: ScannerOptions;
+  readonly #suspensions: SuspensionMonitor;
   /** The restore on whose state the current scan is based. */
   #restoredIndex = 0;
   /** The restore whose containments are in the state. */
@@ -71,6 +73,7 @@ export class ContainmentScanner {
 
   constructor(options: ScannerOptions) {
     this.#options = options;
+    this.#suspensions = new SuspensionMonitor(options.host);
   }
 
   /** Runs a scan if one is due. Returns true if it has revoked anything. Only the leader calls it, one call at a time. */
@@ -84,10 +87,14 @@ export class ContainmentScanner {
         this.#writtenIndex = restoredIndex;
       });
     this.#restoredIndex = restoredIndex;
-    if (readContainmentCounter(getStore(host), 'ending') === 0) return false;
+    if (readContainmentCounter(getStore(host), 'ending') === 0) {
+      if (readContainmentCounter(getStore(host), 'contained') > 0) await this.#checkSuspensions();
+      return false;
+    }
     const startMs = performance.now();
     const call = { now: await host.confirmRead(startMs + requestDeadlineMs), signal };
     const targets = await this.#listTargets();
+    await this.#checkSuspensions();
     if (startMs < this.#pausedUntilMs && targets.every(({ scan }) => scan.scannedMs > 0)) return false;
     const result = await this.#revokeMatching(call, targets);
     const { unlinked, hasRevoked } = result;
@@ -119,6 +126,13 @@ export class ContainmentScanner {
     this.#pausedUntilMs = hasRevoked ? 0 : performance.now() + this.#pauseFactor * (performance.now() - startMs);
     this.#pauseFactor = Math.min(this.#pauseFactor + 1, rescanPauseFactor.max);
     return hasRevoked;
+  }
+
+  async #checkSuspensions(): Promise<void> {
+    const { host, signal } = this.#options;
+    await host.jobFailures.attempt('the check for suspended services', () =>
+      this.#suspensions.check({ now: TimeMs(host.estimateNowMs(0)), signal }, this.#restoredIndex),
+    );
   }
 
   /** Returns the unfinished containments in the order of their turns. */
