@@ -7,9 +7,10 @@ import { appRoleMount, getHostGroupRoleName, getServiceIdPath, getServicePath, s
 import {
   formatEventRules,
   formatMintRules,
-  formatPkiReportRule,
+  formatReportRule,
   formatRule,
-  spiffeReportRule,
+  getPkiReportPath,
+  spiffeReportPath,
   subscribeRule,
 } from './policy-rules.ts';
 import { findSpiffeSettings, missingSpiffeRule } from './spiffe-settings.ts';
@@ -76,17 +77,19 @@ export function deriveHostGroupPolicy(group: string, services: readonly HostedSe
   let bytes = 0;
   // Each service's first rule precedes any second one, so that one team cannot use up the room of the others.
   const ranked = sorted.flatMap(({ pkiMounts, watched }) =>
-    [...pkiMounts.map(formatPkiReportRule), ...watched.map((path) => formatEventRules(path))].map((rules, rank) => ({
-      rules,
-      rank,
-    })),
+    [...pkiMounts.map(getPkiReportPath).map(formatReportRule), ...watched.map((path) => formatEventRules(path))].map(
+      (rules, rank) => ({
+        rules,
+        rank,
+      }),
+    ),
   );
   const optional = new Set(ranked.sort((a, b) => a.rank - b.rank).map(({ rules }) => rules));
   const policy = [
     `# Derived from the services of the host group ${group}. Change their definitions instead of this policy.\n`,
     formatRule('sys/hosts/self', ['read', 'update']),
     subscribeRule,
-    spiffeReportRule,
+    formatReportRule(spiffeReportPath),
     services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`),
     ...sorted.map((service) => formatEventRules({ apiPath: getServicePath(service.name), isListable: false })),
     ...[...optional].filter((rules) => (bytes += rules.length) <= optionalHostRulesBytesMax),

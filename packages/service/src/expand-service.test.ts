@@ -43,6 +43,7 @@ const expand = (definition: object, without = ''): ServiceExpansion =>
   expandService(
     parseDefinition('orders', { owner: 'shop', runs_on: { hosts: 'web' }, ...definition }),
     createEnvironment(without),
+    () => true,
   );
 const compile = (text: string): Acl => buildAcl([compilePolicy(text)]);
 const toAcl = ([policy]: readonly DerivedObject[]): Acl => compile(policy?.data['policy'] as string);

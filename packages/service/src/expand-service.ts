@@ -12,20 +12,22 @@ import {
   getServiceRoleName,
   spiffeMount,
 } from './names.ts';
-import { type CertificateNeed, listNeeds, type Need } from './needs.ts';
+import { type CertificateNeed, type DelegatedAccess, listNeeds, type Need } from './needs.ts';
 import type { ParsedService } from './parse-definition.ts';
 import { getNamedRolePath, listAcceptedKeyTypes, listCertificateNames, narrowPkiRole } from './pki-role.ts';
 import {
   findWatchedPath,
   formatEventRules,
   formatMintRules,
-  formatPkiReportRule,
+  formatReportRule,
   formatRule,
-  spiffeReportRule,
+  getPkiReportPath,
+  reportCapabilities,
+  spiffeReportPath,
   subscribeRule,
   type WatchedPath,
 } from './policy-rules.ts';
-import { ServiceError } from './service-error.ts';
+import { type KeyPath, ServiceError } from './service-error.ts';
 import { findSpiffeSettings, missingSpiffeRule, type SpiffeSettings } from './spiffe-settings.ts';
 
 export interface ServiceExpansion {
@@ -37,14 +39,23 @@ export interface ServiceExpansion {
   readonly watched: readonly WatchedPath[];
   /** The PKI mounts whose trust bundles the service's hosts report. */
   readonly pkiMounts: readonly string[];
+  /** The access to trust bundle reports that the service or its hosts receive. */
+  readonly reports: readonly DelegatedAccess[];
+  /** The report paths of the bundles that the service uses, but that its owner may not report. */
+  readonly omittedReports: readonly string[];
 }
 
 /**
  * Expands a service. It does not check that the owner has the needs, or that a PKI role allows the names.
  *
+ * @param hasOwnerAccess - Decides the optional rules, which allow reports of trust bundles.
  * @throws {ServiceError} If the namespace lacks a mount or a PKI role, or the definition does not fit them.
  */
-export function expandService(service: ParsedService, environment: ServiceEnvironment): ServiceExpansion {
+export function expandService(
+  service: ParsedService,
+  environment: ServiceEnvironment,
+  hasOwnerAccess: (access: DelegatedAccess) => boolean,
+): ServiceExpansion {
   const { name, definition } = service;
   const place = definition.runs_on;
   const needs = listNeeds(service, environment);
@@ -64,13 +75,15 @@ export function expandService(service: ParsedService, environment: ServiceEnviro
   const certificates = needs.filter((need) => need.kind === 'certificate');
   const pkiRoles = new Map(certificates.map((need) => [need, derivePkiRole(name, need, certificates, environment)]));
   const pkiMounts = certificates.map(({ mount }) => mount);
+  const wanted = [...minting.map(() => spiffeReportPath), ...pkiMounts.map(getPkiReportPath)];
+  const reports = wanted.filter((path) => listReportAccess(path).every(hasOwnerAccess));
   const policy = [
     `# Derived from the service ${name}. Change its definition instead of this policy.\n`,
     formatEventRules({ apiPath: getServicePath(name), isListable: false }, ['read']),
     subscribeRule,
     ...needs.map((need) => formatNeedRules(name, need)),
-    ...minting.map(({ path }) => formatMintRules(path) + spiffeReportRule),
-    ...('hosts' in place ? [] : pkiMounts.map(formatPkiReportRule)),
+    ...minting.map(({ path }) => formatMintRules(path)),
+    ...('hosts' in place ? [] : reports.map(formatReportRule)),
   ].join('');
   const toId = (one: string): string => `spiffe://${spiffe?.trustDomain}${getServiceIdPath(one)}`;
   const files = Object.entries(definition.files ?? {}).map(([key, file]) => [key, deliverFile(name, file, pkiRoles)]);
@@ -88,17 +101,26 @@ export function expandService(service: ParsedService, environment: ServiceEnviro
       spiffe: spiffe === undefined ? null : { id: toId(name), role, peers: (definition.peers ?? []).map(toId) },
     },
     watched: needs.flatMap((need) => findWatchedPath(need) ?? []),
-    pkiMounts,
+    pkiMounts: pkiMounts.filter((mount) => reports.includes(getPkiReportPath(mount))),
+    reports: reports.flatMap(listReportAccess),
+    omittedReports: wanted.filter(
+      (path) => !reports.includes(path) && (path !== spiffeReportPath || findSpiffeUse(service) !== undefined),
+    ),
   };
+}
+
+const listReportAccess = (apiPath: string): readonly DelegatedAccess[] =>
+  reportCapabilities.map((capability) => ({ keyPath: [], apiPath, capability }));
+
+/** Returns the first entry of a definition that needs an SVID. */
+function findSpiffeUse({ definition: { runs_on: place, peers }, sources }: ParsedService): KeyPath | undefined {
+  if ('hosts' in place) return ['runs_on', 'hosts'];
+  return peers === undefined ? sources.find(({ source }) => source.kind === 'svid')?.keyPath : ['peers'];
 }
 
 function requireSpiffeIfUsed(service: ParsedService, environment: ServiceEnvironment): SpiffeSettings | undefined {
   const spiffe = findSpiffeSettings(environment);
-  const { runs_on: place, peers } = service.definition;
-  const user =
-    ('hosts' in place ? ['runs_on', 'hosts'] : undefined) ??
-    (peers === undefined ? undefined : ['peers']) ??
-    service.sources.find(({ source }) => source.kind === 'svid')?.keyPath;
+  const user = findSpiffeUse(service);
   if (spiffe !== undefined || user === undefined) return spiffe;
   throw new ServiceError(service.name, user, missingSpiffeRule, 'failed-precondition');
 }

@@ -28,6 +28,11 @@ export type Need = {
 
 export type CertificateNeed = Extract<Need, { readonly kind: 'certificate' }>;
 
+/** Access that an owner passes on to a service. */
+export type DelegatedAccess = Pick<Need, 'keyPath' | 'apiPath'> & {
+  readonly capability: Need['capability'] | 'delete';
+};
+
 type MountFinder = Pick<ServiceEnvironment, 'findMount'>;
 
 /**

@@ -26,12 +26,15 @@ export function formatEventRules({ apiPath, isListable }: WatchedPath, capabilit
 export const formatMintRules = (role: string): string =>
   formatRule(`${role}/mintx509`, ['update']) + formatRule(`${role}/mintjwt`, ['update']);
 
-/** Allows the reports that make a rotation of the SPIFFE mount wait for a client. */
-export const spiffeReportRule: string = formatRule(`${spiffeMount}trust_bundle/report`, ['update', 'delete']);
+/** The path of the reports that make a rotation of the SPIFFE mount wait for a client. */
+export const spiffeReportPath: string = `${spiffeMount}trust_bundle/report`;
 
-/** Like {@link spiffeReportRule}, for a PKI mount. */
-export const formatPkiReportRule = (mount: string): string =>
-  formatRule(`${mount}trust-bundle/report`, ['update', 'delete']);
+/** Like {@link spiffeReportPath}, for a PKI mount. */
+export const getPkiReportPath = (mount: string): string => `${mount}trust-bundle/report`;
+
+export const reportCapabilities = ['update', 'delete'] as const;
+
+export const formatReportRule = (path: string): string => formatRule(path, reportCapabilities);
 
 export function findWatchedPath({ kind, apiPath }: Need): WatchedPath | undefined {
   const hasEvents = kind === 'kv-v1' || kind === 'kv-v2' || kind === 'static-credential';

@@ -284,3 +284,24 @@ test('the derived role ignores the names in a CSR', async () => {
     subjectAltName: 'DNS:a.example.com',
   });
 });
+
+test.each(['pki/trust-bundle/report', 'spiffe/trust_bundle/report'])(
+  'allows %s only if the owner and the caller have it',
+  async (report) => {
+    const admin = await root.createTenant(`reports-${report.split('/')[0]}`);
+    await prepareNamespace(admin);
+    const policy = manageServices + rule('pki/issue/web', 'update');
+    const member = await createTeam(admin, 'shop', policy);
+    const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' } };
+    const definition = { owner: 'shop', runs_on: job, files, peers: ['shop-cart'] };
+    const reply = await member.write(path, definition);
+    const service = await logInAsJob(admin, 'shop-orders');
+    expect(await service.status('POST', report, { sequence: 1 })).toBe(403);
+    expect(getAt(reply, 'warnings')).toContainEqual(expect.stringContaining(report));
+    await admin.write('sys/policies/acl/shop', { policy: policy + rule(report, 'update delete') });
+    await member.write(path, definition);
+    expect(await service.status('POST', report, { sequence: 1 })).toBe(204);
+    await admin.write('sys/policies/acl/default', { policy: rule(report, 'deny') });
+    await expect(member.write(path, definition)).rejects.toThrow('your token does not have');
+  },
+);

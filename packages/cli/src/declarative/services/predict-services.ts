@@ -69,7 +69,12 @@ function expandIfAllowed(
         ['owner'],
         `is the group "${owner}", which does not exist; declare it under identity`,
       );
-    const { needs, objects } = expandService(service, environment);
+    const { needs, objects } = expandService(
+      service,
+      environment,
+      ({ apiPath: path, capability }) =>
+        ownerAcl === undefined || findNeedObstacle(ownerAcl, { path }, capability) === undefined,
+    );
     if (ownerAcl !== undefined) requireNeeds(service, needs, ownerAcl);
     if ('hosts' in place) expandHostGroup(place.hosts, [], environment);
     return { kind: 'accepted', derived: objects.map(({ path, data }) => ({ path, data })) };

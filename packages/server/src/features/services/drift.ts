@@ -14,6 +14,7 @@ import { getNamedRolePath, listCertificateNames, narrowPkiRole } from '@lockstep
 import { ServiceError } from '@lockstep/service/service-error';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { Host } from '../../request/host.ts';
+import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned, findStoredEdits } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
@@ -65,7 +66,11 @@ async function findServiceDrift(
   const subject = getServicePath(service.name);
   let expansion: ServiceExpansion;
   try {
-    expansion = expandService(parsed, environment);
+    expansion = expandService(
+      parsed,
+      environment,
+      createOwnerCheck(requests.host, requests.scope, parsed.definition.owner),
+    );
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
     return [{ kind: 'derived', subject, message: error.message }];

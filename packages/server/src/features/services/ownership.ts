@@ -1,23 +1,18 @@
 // The rules that keep a team from gaining access through a service. See "No escalation" in docs/design/services.md.
-import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
-import { findGroupByName, resolveDescendantGroups, toMetadataMap } from '@lockstep/auth/identity/read-identity';
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Acl } from '@lockstep/policy/acl';
-import { rootPolicyName } from '@lockstep/policy/built-in';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
-import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { findNeedObstacle } from '@lockstep/service/allows-need';
 import { recordedGroupsPerCallerMax } from '@lockstep/service/limits';
 import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
-import type { Need } from '@lockstep/service/needs';
+import type { DelegatedAccess, Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
 import type { Permissions, PermissionSource } from '../../request/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
-import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
-import { resolveMount } from '../../request/resolve-mount.ts';
+import { findGroupAcl, resolveTarget } from '../../request/owner-access.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { allowsPlace, findOwnerRecord, listOwnerRecords } from '../../request/owner-records.ts';
@@ -71,7 +66,12 @@ export function requireAllowedPlace(host: Authorizer, call: Call, { name, defini
 }
 
 /** @throws {ServiceError} `denied` unless the caller has each need. */
-export function requireCallerHasNeeds(host: Authorizer, call: Call, service: string, needs: readonly Need[]): void {
+export function requireCallerHasNeeds(
+  host: Authorizer,
+  call: Call,
+  service: string,
+  needs: readonly DelegatedAccess[],
+): void {
   const scope = getCallScope(call);
   const { acl, grants } = requirePermissions(host, call);
   // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
@@ -102,41 +102,14 @@ export function listOwnerViolations(
   });
 }
 
-/**
- * Returns what every member has through a group and its parents, or a clause that says why that is unknown. A template that
- * depends on the member grants nothing, and its restrictions apply to every path that it could match.
- */
-function findGroupAcl(host: PermissionSource, scope: Scope, name: string): Acl | string {
-  const state = host.state(scope.mounts.identity);
-  const group = findGroupByName(state, name);
-  if (group === undefined) return 'which does not exist';
-  const groups = [group, ...resolveDescendantGroups(state, [group.id]).groups];
-  if (groups.length > effectiveGroupsPerEntityMax) return `which is in more than ${effectiveGroupsPerEntityMax} groups`;
-  const policies = [...new Set(groups.flatMap((one) => one.policies))].filter((one) => one !== rootPolicyName).sort();
-  return host.acls.compile(scope.id, host.state(scope.mounts.policy), policies).forIdentity({
-    entity: undefined,
-    groups: groups.map((one) => ({ id: one.id, name: one.name, metadata: toMetadataMap(one.metadata) })),
-    isPartial: true,
-  });
-}
-
 function requirePermissions(host: TokenVerifier, call: Call): Permissions {
   const permissions = resolveCallerPermissions(host, call, getCallScope(call));
   if (permissions === undefined) throw new LockstepError('denied', 'only a token of this cluster can change a service');
   return permissions;
 }
 
-/** Returns a need's path as the ACL sees it in a real request. */
-function resolveTarget(host: MountRouter, scope: Scope, { apiPath: path, capability }: Need): AclRequestPath {
-  const operation = capability === 'read' ? 'read' : 'write';
-  const mount = resolveMount(host, scope, operation, path);
-  const found = mount?.routes.find(operation, mount.relativePath);
-  if (mount === undefined || found?.kind !== 'found') return { path };
-  return canonicalizeRequestTarget({ operation, path, data: {} }, mount.view.path, found.match);
-}
-
 function describeObstacle(
-  { capability, apiPath }: Need,
+  { capability, apiPath }: DelegatedAccess,
   obstacle: 'not-allowed' | 'constrained',
   holder: string,
 ): string {

@@ -17,6 +17,7 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
 import type { Host } from '../../request/host.ts';
+import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
@@ -146,7 +147,14 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
     const rule = need.kind === 'certificate' ? findNameViolation(host, scope, need) : undefined;
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
-  return expandService(service, await loadEnvironment(requests, needs));
+  const environment = await loadEnvironment(requests, needs);
+  const expansion = expandService(service, environment, createOwnerCheck(host, scope, definition.owner));
+  requireCallerHasNeeds(host, call, name, expansion.reports);
+  for (const path of expansion.omittedReports)
+    requests.warnings.push(
+      `a CA rotation will not wait for the service; grant its owner "update" and "delete" on "${path}", and write it again`,
+    );
+  return expansion;
 }
 
 async function writeObjects(

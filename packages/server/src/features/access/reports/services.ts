@@ -9,6 +9,7 @@ import { expandService } from '@lockstep/service/expand-service';
 import { getServicePolicyName } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
+import { createOwnerCheck } from '../../../request/owner-access.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
@@ -70,7 +71,8 @@ function derivePolicy({ host }: ReportContext, scope: Scope, service: ParsedServ
     // would reveal them to a client that cannot read them.
     readObject: () => ({ trust_domain: 'example.org', require_cn: false, key_type: 'any' }),
   };
-  const text = expandService(service, environment).objects[0]?.data['policy'];
+  const hasOwnerAccess = createOwnerCheck(host, scope, service.definition.owner);
+  const text = expandService(service, environment, hasOwnerAccess).objects[0]?.data['policy'];
   assert(typeof text === 'string', 'the first derived object is the policy');
   return text;
 }
