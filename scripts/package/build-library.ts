@@ -95,7 +95,8 @@ function compile(
   const outDir = join(folder, libraryOutputFolder, format);
   const compilerOptions = {
     target: 'es2022',
-    lib: ['es2023'],
+    // The built-in objects of `libraryNodeVersionMin`.
+    lib: ['es2023', 'es2024.string'],
     rootDir: '.',
     outDir,
     declaration: true,
