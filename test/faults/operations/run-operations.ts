@@ -203,10 +203,9 @@ async function upgrade(run: Run): Promise<void> {
     await run.load.progress();
   }
   for (const one of run.machines) one.installation = run.current;
-  // A default quota requires the newest fact version, so it must be rejected until the upgrade is finished.
-  const setQuota = 'lockstep namespace quota -default max_tokens=2000';
-  await assert.rejects(run.run(machine, setQuota), /needs a finished upgrade/);
-  await run.run(machine, `${readCodeBlocks('upgrade.md', 'Finish').join('')}${setQuota}`);
+  assert.match(await run.run(machine, 'lockstep upgrade status'), /Until then you can downgrade/);
+  await run.run(machine, readCodeBlocks('upgrade.md', 'Finish').join(''));
+  assert.match(await run.run(machine, 'lockstep upgrade status'), /No upgrade is pending/);
 }
 
 async function recoverAdminPolicy(run: Run): Promise<void> {
