@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import type { HostFeatures } from '@lockstep/server/request/host-features';
+import type { RuntimeFeatures } from '@lockstep/server/request/runtime-features';
 import { observeHost } from '../integration/namespaces/tenants.fixture.ts';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
@@ -13,12 +13,12 @@ import { renderPublicRoutes } from './public-routes.ts';
 
 // Checks the files that derive from a node's routes. `npm run generate -- api-docs` regenerates them.
 let node: TestNode;
-let features: HostFeatures;
+let features: RuntimeFeatures;
 
 beforeAll(async () => {
   const observed = observeHost();
   node = await startTestNode();
-  ({ features } = observed.host());
+  ({ features } = observed.runtime());
   const enable = async (path: string, type: string): Promise<void> =>
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
   for (const kind of listMountTypes('secret')) await enable(`sys/mounts/${kind}`, kind);

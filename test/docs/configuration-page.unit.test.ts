@@ -1,4 +1,4 @@
-import { buildConfigJsonSchema } from '@lockstep/server/node/config-schema';
+import { buildConfigJsonSchema } from '@lockstep/server/node/config/config-schema';
 import { expect, test } from 'vitest';
 
 interface Schema {

@@ -1,7 +1,7 @@
 // Renders the table of public routes in SECURITY.md from the routes' declarations.
 import type { Route } from '@lockstep/contract/engine';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import type { HostFeatures } from '@lockstep/server/request/host-features';
+import type { RuntimeFeatures } from '@lockstep/server/request/runtime-features';
 import type { NodeAccess } from '@lockstep/server/request/node-route';
 
 type Routes = readonly Pick<Route<unknown>, 'operation' | 'path'>[];
@@ -17,7 +17,7 @@ const nodeLabels: { readonly [access in NodeAccess]: string | undefined } = {
   sudo: undefined,
 };
 
-export function renderPublicRoutes({ mounts, nodeRoutes }: HostFeatures): string {
+export function renderPublicRoutes({ mounts, nodeRoutes }: RuntimeFeatures): string {
   const local = [...Map.groupBy(nodeRoutes.routes, ({ access }) => nodeLabels[access])].flatMap(([label, routes]) =>
     label === undefined ? [] : renderRow(`\`sys/\` (${label})`, routes),
   );

@@ -206,6 +206,7 @@ export const serverLayers: readonly string[] = [
   'node',
   'listeners',
   'features',
+  'background',
   'request',
   'offload',
   'apply',

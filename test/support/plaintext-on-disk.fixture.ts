@@ -7,7 +7,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
-import type { NodeConfig } from '@lockstep/server/node/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
 import {
   decodeControlEntry,
   bootstrapLogPosition,

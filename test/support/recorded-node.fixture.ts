@@ -21,10 +21,10 @@ import { RequestAuditor } from '@lockstep/server/request/audit/request-auditor';
 import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
-import { MemberQueries } from '@lockstep/server/features/cluster/member-queries';
+import { MemberQueries } from '@lockstep/server/background/member-queries';
 import { defineRegionSealCheck } from '@lockstep/server/features/seals/region-seals';
 import { createReplicatedLog, type ReplicatedLog } from '@lockstep/server/request/replicated-log';
-import { Host } from '@lockstep/server/request/host';
+import { Runtime } from '@lockstep/server/request/runtime';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
 import { MountResourceCache } from '@lockstep/server/request/mount-resource-cache';
 import { WorkerPool } from '@lockstep/server/offload/worker-pool';
@@ -40,9 +40,9 @@ import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { waitUntil } from './wait.ts';
 import { TurnScheduler } from '@lockstep/server/request/overload/turn-scheduler';
-import type { FlushMembers } from '@lockstep/server/features/access/uses/evidence';
-import { defineMemberFlush } from '@lockstep/server/features/access/uses/flush-members';
-import { UseWriter } from '@lockstep/server/features/access/uses/use-writer';
+import type { FlushMembers } from '@lockstep/server/features/inventory/uses/evidence';
+import { defineMemberFlush } from '@lockstep/server/features/inventory/uses/flush-members';
+import { UseWriter } from '@lockstep/server/features/inventory/uses/use-writer';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordReplayNodeId: NodeId = NodeId(1);
@@ -62,7 +62,7 @@ export interface RecordedRequest {
 
 export interface RecordReplayNode {
   readonly clusterId: string;
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly state: StateDb;
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
@@ -93,7 +93,7 @@ export interface RecordReplayNodeOptions {
   /** Wraps the log of the node's host, to delay or drop transactions. */
   readonly wrapLog?: (log: ReplicatedLog) => ReplicatedLog;
   /** Creates additional built-in mounts. */
-  readonly mounts?: (host: Host) => Host['features']['mounts'];
+  readonly mounts?: (runtime: Runtime) => Runtime['features']['mounts'];
 }
 
 /**
@@ -117,7 +117,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
   const replicatedLog = createReplicatedLog(consensus, pendingWrites);
-  const host = new Host({
+  const runtime = new Runtime({
     state,
     scheduler: new TurnScheduler(),
     replicatedLog: options.wrapLog?.(replicatedLog) ?? replicatedLog,
@@ -137,12 +137,12 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   return {
     ...components,
     clusterId: options.clusterId,
-    host,
+    runtime,
     consensus,
     clock,
     image: () => log.durableImage(log.unsyncedCount()),
     send: async (request) => {
-      const reply = await handleRequest(host, buildApiRequest(request));
+      const reply = await handleRequest(runtime, buildApiRequest(request));
       if (reply.kind !== 'reply') throw new Error(`${request.operation} ${request.path}: ${JSON.stringify(reply)}`);
       return reply.reply;
     },
@@ -156,25 +156,25 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
 }
 
 function createFeatures(
-  host: Host,
+  runtime: Runtime,
   options: RecordReplayNodeOptions,
   {
     consensus,
     sealController,
     auditRoutes,
   }: Pick<RecordReplayNode, 'consensus' | 'sealController'> & Pick<FeatureOptions, 'auditRoutes'>,
-): Host['features'] {
+): Runtime['features'] {
   const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
   const plugins = { databasePlugins: [], pluginDirectory: undefined };
   const peers = { memberQueries: new MemberQueries(rethrow), consensus };
   const checkSeals = defineRegionSealCheck({ ...peers, sealController });
-  const flushMembers = createUseFlush(host, consensus);
+  const flushMembers = createUseFlush(runtime, consensus);
   const signer = {
     config: { pkcs11: { libraries: new Map() } },
     pkcs11: new Pkcs11Libraries({}),
     metrics: { recordExternalSignature: () => undefined },
   };
-  const features = registerFeatures(host, {
+  const features = registerFeatures(runtime, {
     ...peers,
     ...signer,
     auditRoutes,
@@ -185,13 +185,19 @@ function createFeatures(
     checkSeals,
     flushMembers,
   });
-  return { ...features, mounts: [...features.mounts, ...(options.mounts?.(host) ?? [])] };
+  return { ...features, mounts: [...features.mounts, ...(options.mounts?.(runtime) ?? [])] };
 }
 
 /** Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes. */
-export function createUseFlush(host: Host, consensus: ConsensusNode): FlushMembers {
-  const writer = new UseWriter({ host, consensus, canReadState: () => true, wasInterrupted: false, onFault: rethrow });
-  return defineMemberFlush({ memberQueries: new MemberQueries(rethrow), consensus }, host, writer);
+export function createUseFlush(runtime: Runtime, consensus: ConsensusNode): FlushMembers {
+  const writer = new UseWriter({
+    runtime,
+    consensus,
+    canReadState: () => true,
+    wasInterrupted: false,
+    onFault: rethrow,
+  });
+  return defineMemberFlush({ memberQueries: new MemberQueries(rethrow), consensus }, runtime, writer);
 }
 
 /**

@@ -33,12 +33,12 @@ export async function openRestoreTestNode(
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-restoring-'));
   const { rootToken } = readRecording(recording);
   const node = await playRecording(recording, { directory, from: 'the first entry', ...options });
-  const { state, sealController, consensus, pendingWrites, folder, restores, host, clock } = node;
+  const { state, sealController, consensus, pendingWrites, folder, restores, runtime, clock } = node;
   const clusterId = recordedClusterId;
   const restorer = new SnapshotRestorer({
     clusterId,
     state,
-    host,
+    runtime,
     sealController,
     consensus,
     pendingWrites,
@@ -49,8 +49,8 @@ export async function openRestoreTestNode(
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,
     readTime: async () => ({
-      nowMs: await host.confirmRead(performance.now() + scenarioStepTimeoutMs),
-      ...node.host.time,
+      nowMs: await runtime.confirmRead(performance.now() + scenarioStepTimeoutMs),
+      ...node.runtime.time,
     }),
   });
   return {

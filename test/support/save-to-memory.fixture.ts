@@ -7,7 +7,7 @@ export function createTestSnapshotSaver(node: RecordReplayNode, factVersion?: nu
     state: node.state,
     sealController: node.sealController,
     consensus: node.consensus,
-    factVersion: () => factVersion ?? node.host.factVersion,
+    factVersion: () => factVersion ?? node.runtime.factVersion,
     logTimeMs: node.machine.lastClusterTimeMs,
     timeOffsetMs: node.machine.timeOffsetMs,
     wallMs: node.clock.wallMs,

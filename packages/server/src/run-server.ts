@@ -8,7 +8,7 @@ import {
   readLogFlagsAndEnvironment,
   readStartConfig,
   type StartConfig,
-} from './node/config.ts';
+} from './node/config/config.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger, type RootLogger } from './telemetry/log.ts';
@@ -17,7 +17,7 @@ import { deriveInitialRootToken } from './features/cluster/auto-join/initial-roo
 import { openNode } from './node/open-node.ts';
 import type { RunningNode } from './node/running-node.ts';
 import { finishPromotion } from './node/recovery/finish-promotion.ts';
-import { formatLocalUrl } from './node/listener-config.ts';
+import { formatLocalUrl } from './node/config/listener-config.ts';
 import { describeStartFailure, isVersionMismatch } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
 import { createNodeLogger, reloadLogLevel } from './node/node-logger.ts';

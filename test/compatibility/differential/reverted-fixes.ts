@@ -112,7 +112,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     patches: [
       patch(
         'server/src/request/pipeline/4-commit/decide-and-commit.ts',
-        'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)',
+        'requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now)',
         '[]',
       ),
     ],

@@ -3,7 +3,7 @@ import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([
   {
-    module: '/packages/server/src/request/host.ts',
+    module: '/packages/server/src/request/runtime.ts',
     from: 'confirmRead(deadline: number): Promise<TimeMs> {',
     to: 'confirmRead(deadline: number): Promise<TimeMs> { return Promise.resolve(Date.now());',
   },

@@ -1,7 +1,7 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import * as engines from '@lockstep/server/engines';
-import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/access/grants';
-import type { Host } from '@lockstep/server/request/host';
+import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/inventory/grants';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { resolveKvPath } from '@lockstep/server/request/kv-path';
 import { rootScope } from '@lockstep/server/request/scope';
 import { rootCertificates } from 'node:tls';
@@ -13,13 +13,13 @@ import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
 
 let node: TestNode;
 let root: Session;
-let host: Host;
+let runtime: Runtime;
 beforeAll(async () => {
   node = await startTestNode();
   root = new Session(node, node.rootToken);
   const observer = observeHost();
   await mountEveryEngine(node);
-  host = observer.host();
+  runtime = observer.runtime();
 });
 afterAll(() => node.close());
 
@@ -57,7 +57,7 @@ async function writeForWarnings(session: Session, path: string, fields: { [name:
 async function listGrants(): Promise<readonly Grant[]> {
   const call = { now: TimeMs(Date.now()), signal: new AbortController().signal };
   const grants: Grant[] = [];
-  for await (const grant of iterateGrants(host, rootScope, call)) grants.push(grant);
+  for await (const grant of iterateGrants(runtime, rootScope, call)) grants.push(grant);
   return grants;
 }
 
@@ -105,5 +105,5 @@ test.each([
     path,
   ]),
 ])('resolves the path %s', (path, apiPath, shortPath) => {
-  expect(resolveKvPath(host, rootScope, path)).toMatchObject({ apiPath, shortPath });
+  expect(resolveKvPath(runtime, rootScope, path)).toMatchObject({ apiPath, shortPath });
 });

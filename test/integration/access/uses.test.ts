@@ -6,8 +6,8 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { useLimits } from '@lockstep/server/apply/uses/limits';
-import { type FlushMembers, readEvidence } from '@lockstep/server/features/access/uses/evidence';
+import { useLimits } from '@lockstep/server/apply/inventory/limits';
+import { type FlushMembers, readEvidence } from '@lockstep/server/features/inventory/uses/evidence';
 import {
   getUsesState,
   iterateCallers,
@@ -15,14 +15,14 @@ import {
   iterateUsesOfCaller,
   iterateUsesOfPath,
   type Use,
-} from '@lockstep/server/features/access/uses/read-uses';
-import { storeUseBatch } from '@lockstep/server/features/access/uses/store-batch';
-import { UseSweeper } from '@lockstep/server/features/access/uses/use-sweeper';
+} from '@lockstep/server/features/inventory/uses/read-uses';
+import { storeUseBatch } from '@lockstep/server/features/inventory/uses/store-batch';
+import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
 import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { findScope, readScope, rootScope, type Scope } from '@lockstep/server/request/scope';
-import type { ObservedUse } from '@lockstep/server/request/uses/observed-use';
+import type { ObservedUse } from '@lockstep/server/request/inventory/observed-use';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import {
   createUseFlush,
@@ -49,7 +49,7 @@ const getDeadline = (): number => performance.now() + waitTimeoutMs;
 const send = (token: string, operation: Operation, path: string, data: Data = {}): Promise<Reply> =>
   node.send({ operation, path, data, token });
 const write = (path: string, data: Data = {}): Promise<Reply> => send(rootToken, 'write', path, data);
-const listKeys = (): Promise<readonly string[]> => toArray(scanKeys(getUsesState(node.host), ''));
+const listKeys = (): Promise<readonly string[]> => toArray(scanKeys(getUsesState(node.runtime), ''));
 
 beforeAll(async () => {
   const [clusterId, staticKey, startMs] = ['uses', randomBytes(32), Date.now()];
@@ -70,7 +70,7 @@ beforeAll(async () => {
   node = await openRecordReplayNode({ directory: folder.path, clusterId, staticKey, image, startMs });
   node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
   await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
-  flush = createUseFlush(node.host, node.consensus);
+  flush = createUseFlush(node.runtime, node.consensus);
   await write('sys/mounts/secret', { type: 'kv-v2' });
   await write('sys/auth/approle', { type: 'approle' });
   const all = 'path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }';
@@ -93,16 +93,16 @@ async function createToken(name: string, data: Data = {}): Promise<string> {
 }
 
 async function createNamespace(name: string): Promise<Scope> {
-  return readScope(node.host, NamespaceId((await write(`sys/namespaces/${name}`)).data?.['id'] as string));
+  return readScope(node.runtime, NamespaceId((await write(`sys/namespaces/${name}`)).data?.['id'] as string));
 }
 
 /** Returns the uses of the tokens from `createToken(name)`, which must be one caller. */
 async function listUses(name: string): Promise<readonly Use[]> {
   await flush();
-  const all = await toArray(iterateCallers(node.host, rootNamespace));
+  const all = await toArray(iterateCallers(node.runtime, rootNamespace));
   const [caller, ...others] = all.filter(({ displayName }) => displayName === `token-${name}`);
   expect(others).toEqual([]);
-  return caller === undefined ? [] : await toArray(iterateUsesOfCaller(node.host, caller));
+  return caller === undefined ? [] : await toArray(iterateUsesOfCaller(node.runtime, caller));
 }
 
 const describeUses = (uses: readonly Use[]): readonly string[] =>
@@ -115,11 +115,11 @@ const describeUses = (uses: readonly Use[]): readonly string[] =>
 
 function observe(name: string, path: string, scope = rootScope): ObservedUse {
   const token = { ...issuedTokenCodec.initial, id: name, displayName: `token-${name}`, namespace: scope.id };
-  return { token, scope, target: { path }, capability: 'read', nowMs: node.host.estimateNowMs(0), address: '' };
+  return { token, scope, target: { path }, capability: 'read', nowMs: node.runtime.estimateNowMs(0), address: '' };
 }
 
 async function sweepUses(limits = useLimits): Promise<void> {
-  const sweeper = new UseSweeper(node.host, limits);
+  const sweeper = new UseSweeper(node.runtime, limits);
   // The first round only schedules the scan.
   await sweeper.sweep(0, getDeadline());
   for (let round = 0; round < 12; round++) await sweeper.sweep(node.clock.wallMs(), getDeadline());
@@ -146,8 +146,8 @@ test('records the capability and the spelling that the ACL checked, and no refus
     'update auth/token/create sudo',
     'update secret/data/a',
   ]);
-  expect(await toArray(iterateUsesOfPath(node.host, rootScope, 'auth/approle/role/web'))).toHaveLength(1);
-  expect(readEvidence(node.host, rootScope, await flush()).gaps).toEqual([]);
+  expect(await toArray(iterateUsesOfPath(node.runtime, rootScope, 'auth/approle/role/web'))).toHaveLength(1);
+  expect(readEvidence(node.runtime, rootScope, await flush()).gaps).toEqual([]);
 });
 
 test('stores neither tokens, lease IDs nor cubbyhole names, and no path in a key', async () => {
@@ -167,12 +167,12 @@ test('stores neither tokens, lease IDs nor cubbyhole names, and no path in a key
 
 test('a million reads of one secret cause one write', async () => {
   const use = observe('million', 'secret/data/a');
-  node.host.uses.record(use);
+  node.runtime.uses.record(use);
   await flush();
   const { appliedIndex } = node.state;
   for (let round = 0; round < 10; round++) {
     const repeated = { ...use, nowMs: use.nowMs + round * 5 * minuteMs, address: `127.0.0.${round}` };
-    for (let at = 0; at < 100_000; at++) node.host.uses.record(repeated, 0);
+    for (let at = 0; at < 100_000; at++) node.runtime.uses.record(repeated, 0);
     await flush();
   }
   expect(await listUses('million')).toHaveLength(1);
@@ -197,7 +197,7 @@ test('records a new version at once, and ignores reads of older ones', async () 
   for (let at = 0; at < 2; at++) await write('secret/data/key', { data: { at } });
   expect([await read(1), await read(0)]).toEqual([1, 2]);
   const { appliedIndex } = node.state;
-  node.host.uses.clear();
+  node.runtime.uses.clear();
   expect([await read(1), await read(2), await read(1), node.state.appliedIndex]).toEqual([2, 2, 2, appliedIndex]);
   await send(rootToken, 'delete', 'secret/metadata/key');
   await write('secret/data/key', { data: { again: true } });
@@ -215,14 +215,14 @@ test('records a new value of an unversioned secret, follows a remount, and ends 
   }
   await send(token, 'list', 'old');
   await write('sys/remount', { from: 'old', to: 'new' });
-  await sweepExpiredRecords(node.host, getDeadline());
+  await sweepExpiredRecords(node.runtime, getDeadline());
   await write('sys/mounts/old', { type: 'kv' });
   await write('old/key', { a: 'b' });
   await send(token, 'list', 'old');
   const uses = await listUses('moved');
   expect(describeUses(uses)).toEqual(['list new/', 'list old/', 'read new/key']);
   for (const path of ['old', 'new']) await send(rootToken, 'delete', `sys/mounts/${path}`);
-  await sweepExpiredRecords(node.host, getDeadline());
+  await sweepExpiredRecords(node.runtime, getDeadline());
   expect(await listUses('moved')).toEqual([]);
   await sweepUses();
   const kept = (await listKeys()).filter((key) => key.startsWith('use/') && key.endsWith(uses[0]?.caller.id ?? ''));
@@ -236,12 +236,12 @@ test("a login uses its role and its secret ID, as the caller of the token's requ
   const { auth } = await write('auth/approle/login', { ...role, secret_id: secret?.['secret_id'] });
   await send(auth?.clientToken ?? '', 'read', 'auth/token/lookup-self');
   await flush();
-  const [login] = await toArray(iterateUsesOfPath(node.host, rootScope, 'auth/approle/login'));
+  const [login] = await toArray(iterateUsesOfPath(node.runtime, rootScope, 'auth/approle/login'));
   expect(login).toMatchObject({
     credentialAccessor: secret?.['secret_id_accessor'],
     caller: { role: 'orders', entityId: auth?.entityId },
   });
-  expect(describeUses(await toArray(iterateUsesOfCaller(node.host, login!.caller)))).toEqual([
+  expect(describeUses(await toArray(iterateUsesOfCaller(node.runtime, login!.caller)))).toEqual([
     'login auth/approle/login',
     'read auth/token/lookup-self',
   ]);
@@ -259,7 +259,7 @@ test('old logins with deleted secret IDs merge into one use of their role', asyn
     ['old', 10],
     ['recent', 1],
   ] as const)
-    node.host.uses.record({ ...use, token, capability: 'login', detail, nowMs: use.nowMs - days * dayMs });
+    node.runtime.uses.record({ ...use, token, capability: 'login', detail, nowMs: use.nowMs - days * dayMs });
   await flush();
   await sweepUses();
   const ages = (await listUses('jobs')).map((one) => [
@@ -271,7 +271,7 @@ test('old logins with deleted secret IDs merge into one use of their role', asyn
 
 test('a failback does not list lost uses as lost writes', () => {
   const transaction = { facts: usesScenarioFacts, expects: [], idempotency: undefined, restoredIndex: 0 };
-  expect(examineLostTransaction(node.host, transaction)).toEqual([]);
+  expect(examineLostTransaction(node.runtime, transaction)).toEqual([]);
 });
 
 test("a flood of paths merges into its folder, outside the namespace's storage quota", async () => {
@@ -279,34 +279,36 @@ test("a flood of paths merges into its folder, outside the namespace's storage q
   await write('paths/sys/mounts/kv', { type: 'kv' });
   const readUsage = async (): Promise<unknown> => (await send(rootToken, 'read', 'sys/quotas/namespace/paths')).data;
   const usage = await readUsage();
-  for (let at = 0; at < 3_000; at++) node.host.uses.record(observe('paths', `kv/many/${at}`, scope));
-  await waitUntil(async () => readEvidence(node.host, scope, await flush()).gaps.length === 0, 'an empty queue');
-  expect(await toArray(iterateUsesBelow(node.host, scope, 'kv/many/'))).toHaveLength(1_001);
-  expect(describeUses(await toArray(iterateUsesOfPath(node.host, scope, 'kv/many/2999')))).toEqual(['read kv/many/*']);
+  for (let at = 0; at < 3_000; at++) node.runtime.uses.record(observe('paths', `kv/many/${at}`, scope));
+  await waitUntil(async () => readEvidence(node.runtime, scope, await flush()).gaps.length === 0, 'an empty queue');
+  expect(await toArray(iterateUsesBelow(node.runtime, scope, 'kv/many/'))).toHaveLength(1_001);
+  expect(describeUses(await toArray(iterateUsesOfPath(node.runtime, scope, 'kv/many/2999')))).toEqual([
+    'read kv/many/*',
+  ]);
   expect(await readUsage()).toEqual(usage);
 });
 
 test('a full share causes a gap only for its tenant, and deleting the namespace removes its records', async () => {
   const [noisy, quiet] = [await createNamespace('noisy'), await createNamespace('quiet')];
   await flush();
-  const { uses } = node.host;
+  const { uses } = node.runtime;
   for (let at = 0; at < 100; at++) uses.record(observe(`noisy-${at}`, 'sys/mounts', noisy));
   uses.record(observe('quiet', 'sys/mounts', quiet));
-  const { refused } = await storeUseBatch(node.host, uses.queue.take(200), { ...useLimits, shareUnits: 1_100 });
+  const { refused } = await storeUseBatch(node.runtime, uses.queue.take(200), { ...useLimits, shareUnits: 1_100 });
   for (const item of refused) uses.queue.drop(item, 'share-full');
   const flushed = await flush();
-  expect([noisy, quiet, rootScope].map((scope) => readEvidence(node.host, scope, flushed).gaps.length)).toEqual([
+  expect([noisy, quiet, rootScope].map((scope) => readEvidence(node.runtime, scope, flushed).gaps.length)).toEqual([
     1, 0, 0,
   ]);
-  expect(readEvidence(node.host, rootScope, flushed, { withDescendants: true }).gaps).toMatchObject([
+  expect(readEvidence(node.runtime, rootScope, flushed, { withDescendants: true }).gaps).toMatchObject([
     { reason: 'share-full' },
   ]);
-  expect(await toArray(iterateCallers(node.host, noisy.id))).toHaveLength(100 - refused.length);
+  expect(await toArray(iterateCallers(node.runtime, noisy.id))).toHaveLength(100 - refused.length);
   await send(rootToken, 'delete', 'sys/namespaces/noisy');
   await waitUntil(async () => {
     node.clock.advance(minuteMs);
-    await sweepExpiredRecords(node.host, getDeadline());
-    return findScope(node.host, noisy.id) === undefined;
+    await sweepExpiredRecords(node.runtime, getDeadline());
+    return findScope(node.runtime, noisy.id) === undefined;
   }, 'the deletion');
   await sweepUses();
   expect((await listKeys()).join()).not.toContain(noisy.id);
@@ -314,7 +316,7 @@ test('a full share causes a gap only for its tenant, and deleting the namespace 
 
 test('uses expire after 400 days, or after 100 days with a gap if the share is crowded', async () => {
   for (const days of [402, 399, 99])
-    node.host.uses.record({ ...observe('aged', `sys/${days}`), nowMs: node.clock.wallMs() - days * dayMs });
+    node.runtime.uses.record({ ...observe('aged', `sys/${days}`), nowMs: node.clock.wallMs() - days * dayMs });
   await flush();
   await sweepUses();
   expect(describeUses(await listUses('aged'))).toEqual(['read sys/399', 'read sys/99']);
@@ -325,17 +327,17 @@ test('uses expire after 400 days, or after 100 days with a gap if the share is c
 });
 
 test('a wrong clock expires no use, and a rewind leaves none in the future', async () => {
-  node.host.uses.record(observe('early', 'sys/mounts'));
+  node.runtime.uses.record(observe('early', 'sys/mounts'));
   const early = await listUses('early');
   const byMs = 500 * dayMs;
   node.clock.advance(byMs + dayMs);
   await sweepUses();
-  node.host.uses.record(observe('late', 'sys/stored'));
+  node.runtime.uses.record(observe('late', 'sys/stored'));
   await flush();
-  node.host.uses.record(observe('late', 'sys/queued'));
+  node.runtime.uses.record(observe('late', 'sys/queued'));
   node.clock.setBack(byMs);
-  await node.host.recordFacts(
-    { facts: [toHostFactRecord(node.host, { type: 'timeRewound', byMs })], expects: [] },
+  await node.runtime.recordFacts(
+    { facts: [toHostFactRecord(node.runtime, { type: 'timeRewound', byMs })], expects: [] },
     getDeadline(),
   );
   expect(await listUses('early')).toEqual(early);
@@ -346,15 +348,15 @@ test('a wrong clock expires no use, and a rewind leaves none in the future', asy
 test('records nothing before the upgrade is finished, and records a use again after a restore', async () => {
   const old = await openRestoreTestNode();
   onTestFinished(old.close);
-  const { host, consensus } = old.node;
-  const flushOld = createUseFlush(host, consensus);
+  const { runtime, consensus } = old.node;
+  const flushOld = createUseFlush(runtime, consensus);
   const read = async (): Promise<unknown> => {
     await old.ask({ operation: 'read', path: 'sys/mounts' });
-    const { gaps } = readEvidence(host, rootScope, await flushOld());
-    const uses = await toArray(iterateUsesOfPath(host, rootScope, 'sys/mounts'));
+    const { gaps } = readEvidence(runtime, rootScope, await flushOld());
+    const uses = await toArray(iterateUsesOfPath(runtime, rootScope, 'sys/mounts'));
     return [uses.length, ...gaps.map(({ reason }) => reason)];
   };
-  expect([await read(), host.uses.queue.units]).toEqual([[0, 'before-upgrade'], 0]);
+  expect([await read(), runtime.uses.queue.units]).toEqual([[0, 'before-upgrade'], 0]);
   await old.ask({ operation: 'write', path: 'sys/cluster/upgrade' });
   await flushOld();
   const snapshot = await old.save();

@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { type ScriptedPlugin, writeScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixture';
-import type { NodeConfig } from '@lockstep/server/node/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -16,12 +16,12 @@ const observed = observeHost();
 const directory = new PluginDirectory();
 let node: TestNode;
 let plugin: ScriptedPlugin;
-let host: ReturnType<typeof observed.host>;
+let runtime: ReturnType<typeof observed.runtime>;
 
 beforeAll(async () => {
   node = await startTestNode({ settings: directory.settings });
   plugin = await directory.mount(node, 'acme');
-  host = observed.host();
+  runtime = observed.runtime();
   await directory.mount(node, 'corp', { type: 'auth' });
   await node.data('POST', 'sys/mounts/database', { type: 'database' });
 });
@@ -46,8 +46,8 @@ describe.each([
     const entry = { engineClass, name: field, version: '', command, sha256: forged.file.sha256, args: [], env };
     // A forged snapshot bypasses the checks of the registration route, as this fact does.
     const fact = systemFacts.encode({ type: 'pluginRegistered', ...entry });
-    const facts = [{ mount: clusterMounts.system, factVersion: host.factVersion, fact }];
-    await host.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+    const facts = [{ mount: clusterMounts.system, factVersion: runtime.factVersion, fact }];
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
     expect(JSON.stringify((await node.call('POST', path, { body })).body)).toContain(`its ${field} must`);
     expect(forged.listEvents()).toEqual([]);
   });

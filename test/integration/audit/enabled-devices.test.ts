@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { dirname, join } from 'node:path';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeConfig } from '@lockstep/server/node/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
-import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
+import { type NodeConfig, readConfig } from '@lockstep/server/node/config/config';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 const cluster = await TestCluster.create();

@@ -21,25 +21,25 @@ import { createStuckAccount } from './stuck-account.fixture.ts';
 
 const { node, ask, close } = await openRestoreTestNode();
 afterAll(close);
-const { host } = node;
+const { runtime } = node;
 const write = (path: string, data = {}) => ask({ operation: 'write', path, data });
 const record = (facts: readonly FactRecord[]) =>
-  host.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+  runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
 const readStatus = async (principal: string) => (await write('sys/containment/status', { principal })).data;
-const flushMembers = createUseFlush(host, node.consensus);
-const scan = () => new ContainmentScanner({ host, flushMembers, signal: new AbortController().signal }).run();
+const flushMembers = createUseFlush(runtime, node.consensus);
+const scan = () => new ContainmentScanner({ runtime, flushMembers, signal: new AbortController().signal }).run();
 await write('sys/cluster/upgrade');
-const { factVersion } = host;
+const { factVersion } = runtime;
 
 async function mountPki(path: string): Promise<MountId> {
   await write(`sys/mounts/${path}`, { type: 'pki' });
   await write(`${path}/root/generate/internal`, { common_name: 'Root', key_type: 'ec', ttl: '700h' });
-  return MountId(readMountTable(host.state(clusterMounts.system)).byPath.get(`${path}/`)?.id ?? '');
+  return MountId(readMountTable(runtime.state(clusterMounts.system)).byPath.get(`${path}/`)?.id ?? '');
 }
 
 async function createToken() {
   const token = (await write('auth/token/create')).auth?.clientToken ?? '';
-  const state = host.state(clusterMounts.token);
+  const state = runtime.state(clusterMounts.token);
   const stored = readTokenRecordByValue(state, Secret.fromText(token)) ?? expect.unreachable();
   return {
     id: stored.id,
@@ -61,7 +61,7 @@ async function createLongLeases(path: string, tokenId: string): Promise<() => nu
     fact: leaseFacts.encode({ ...lease, type: 'leaseCreated', id }),
   }));
   while (facts.length > 0) await record(facts.splice(0, 200));
-  return () => ids.filter((id) => readLease(host.state(mount), id)?.isRevoking === false).length;
+  return () => ids.filter((id) => readLease(runtime.state(mount), id)?.isRevoking === false).length;
 }
 
 test('revokes leases with long IDs by prefix', async () => {
@@ -76,14 +76,14 @@ test('cleans up after a token whose leases and cubbyhole keys exceed a log entry
   await Promise.all(Array.from({ length: 200 }, (_, at) => token.write(`cubbyhole/${'a'.repeat(500)}${at}`, { a: 1 })));
   await token.write('auth/token/revoke-self');
   const cursor = newSweepCursor();
-  while ((await sweepExpiredRecords(host, performance.now() + waitTimeoutMs, cursor)).isMore);
+  while ((await sweepExpiredRecords(runtime, performance.now() + waitTimeoutMs, cursor)).isMore);
   expect(countActive()).toBe(0);
 });
 
 test('a credential that cannot be revoked is reported, and delays no other', async () => {
   await mountPki('stuck');
   const [first, second] = [await createToken(), await createToken()];
-  const repair = await createStuckAccount(host, 'stuck/', first.token);
+  const repair = await createStuckAccount(runtime, 'stuck/', first.token);
   const csr = buildCsrPem({ key: keyPair, commonName: 'web' });
   for (const token of [first, second]) await token.write('stuck/sign-verbatim', { csr, ttl: '1h' });
   const [stuck, other] = [await first.contain(), await second.contain()];
@@ -95,13 +95,13 @@ test('a credential that cannot be revoked is reported, and delays no other', asy
       ending: { total: 1, counts: { acme_accounts: 1 } },
       evidence: { problems: expect.arrayContaining([expect.stringContaining('could not revoke')]) },
     });
-    expect(host.jobFailures.list()).toMatchObject([{ job: expect.stringContaining('stuck/'), attempts: 3 }]);
+    expect(runtime.jobFailures.list()).toMatchObject([{ job: expect.stringContaining('stuck/'), attempts: 3 }]);
   } finally {
     await repair();
   }
   while (await scan());
   expect(JSON.stringify(await readStatus(stuck))).not.toMatch(/could not revoke|"state":"ending"/);
-  expect(host.jobFailures.list()).toEqual([]);
+  expect(runtime.jobFailures.list()).toEqual([]);
 });
 
 test('a containment revokes certificates whose names exceed a log entry', async () => {
@@ -120,11 +120,11 @@ test('a batch records the items beside one whose apply fails', async () => {
   // This ID exceeds the size of a storage key.
   const invalid = 'a'.repeat(4000);
   const ids = ['first', invalid, 'last'];
-  const errors = await tryRecordInBatches(host, ids, {
+  const errors = await tryRecordInBatches(runtime, ids, {
     build: (part) => ({ facts: part.map((id) => ({ mount, factVersion, fact: leaseFacts.encode({ ...lease, id }) })) }),
   });
   expect([...errors]).toMatchObject([[invalid, { code: 'internal' }]]);
-  for (const id of ['first', 'last']) expect(readLease(host.state(mount), id)).toBeDefined();
+  for (const id of ['first', 'last']) expect(readLease(runtime.state(mount), id)).toBeDefined();
 });
 
 test('a scan serves the tenants in turns', async () => {
@@ -138,7 +138,7 @@ test('a scan serves the tenants in turns', async () => {
     }
   }
   await scan();
-  const state = host.state(clusterMounts.token);
+  const state = runtime.state(clusterMounts.token);
   const served = (await state.keys({ prefix: scanPrefix, limit: 100 }))
     .toSorted((a, b) => state.version(a) - state.version(b))
     .flatMap((key) => tenantsById.get(parseContainmentKey(key.slice(scanPrefix.length)).id) ?? []);

@@ -19,7 +19,7 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
           principals: [`:e:${randomUUID()}`],
           blockedMs: 2 ** 40,
         };
-        return toFactRecord(node.host, {
+        return toFactRecord(node.runtime, {
           ...containmentCodec.initial,
           ...block,
           type: 'containmentStarted',
@@ -27,7 +27,7 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
           tenant,
         });
       });
-      await node.host.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+      await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
     }
   };
   await write('sys/cluster/upgrade');

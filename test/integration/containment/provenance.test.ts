@@ -1,7 +1,7 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import { exposuresByEngine, needsReview } from '@lockstep/server/request/uses/exposures';
+import { exposuresByEngine, needsReview } from '@lockstep/server/request/inventory/exposures';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ import { Client, createCsr, setUpFleet } from './fleet.fixture.ts';
 
 const observed = observeHost();
 const node = await startTestNode({ hasTls: true });
-const { features } = observed.host();
+const { features } = observed.runtime();
 const root = new Client({ node });
 const preview = (principal: string): Promise<ContainmentPreview> =>
   root.ask('sys/containment/contain', { principal, dry_run: true });

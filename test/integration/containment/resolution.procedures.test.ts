@@ -1,5 +1,5 @@
 // Changes that must not resolve a containment while something remains.
-import { UseSweeper } from '@lockstep/server/features/access/uses/use-sweeper';
+import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
@@ -8,7 +8,7 @@ import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const observed = observeHost();
 const node = await startTestNode({ hasTls: true });
-const host = observed.host();
+const runtime = observed.runtime();
 const root = new Client({ node });
 const put = (name: string, data: JsonFields, client = root): Promise<unknown> =>
   client.ask(`secret/data/${name}`, { data });
@@ -58,7 +58,7 @@ test('a disabled mount makes the evidence of its users incomplete, also after th
   await root.enroll('bystander');
   await root.ask('sys/mounts/gone', 'DELETE');
   expect((await root.contain('early')).evidence.problems).toEqual([expect.stringMatching(/deleted since.*stripe/)]);
-  for (const sweeper of [new UseSweeper(host), new UseSweeper(host)])
+  for (const sweeper of [new UseSweeper(runtime), new UseSweeper(runtime)])
     for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
   expect((await root.contain('late')).evidence.problems).toEqual([expect.stringMatching(/deleted since(?!.*stripe)/)]);
   expect((await root.contain('bystander')).is_resolved).toBe(true);

@@ -9,7 +9,7 @@ import { createUseFlush } from '../../support/recorded-node.fixture.ts';
 test('older tokens match by entity and parent, also after the restore of a snapshot from before the upgrade', async () => {
   const old = await openRestoreTestNode();
   onTestFinished(old.close);
-  const { host, consensus } = old.node;
+  const { runtime, consensus } = old.node;
   const write = (path: string, data = {}) => old.ask({ operation: 'write', path, data });
   const create = async (token: string, path: string): Promise<string> =>
     (await old.node.send({ operation: 'write', path: `auth/token/${path}`, token })).auth?.clientToken ?? '';
@@ -25,7 +25,7 @@ test('older tokens match by entity and parent, also after the restore of a snaps
   const token = (await write('auth/hosts/login', login)).auth?.clientToken ?? '';
   const [child, orphan] = [await create(token, 'create'), await create(token, 'create-orphan')];
   for (const value of [token, child])
-    expect(readTokenRecordByValue(host.state(clusterMounts.token), Secret.fromText(value))).toMatchObject({
+    expect(readTokenRecordByValue(runtime.state(clusterMounts.token), Secret.fromText(value))).toMatchObject({
       links: [],
       loginRole: '',
     });
@@ -46,8 +46,8 @@ test('older tokens match by entity and parent, also after the restore of a snaps
   expect((await old.ask({ operation: 'read', path: 'sys/containment' })).data?.['containments']).toHaveLength(2);
   await write('sys/cluster/upgrade');
   const scanner = new ContainmentScanner({
-    host,
-    flushMembers: createUseFlush(host, consensus),
+    runtime,
+    flushMembers: createUseFlush(runtime, consensus),
     signal: new AbortController().signal,
   });
   expect([await scanner.run(), await scanner.run()]).toEqual([true, false]);

@@ -181,8 +181,8 @@ describe('removal and containment', () => {
   test('a failback repeats a lost removal', async () => {
     const observed = observeHost();
     const machine = await HostMachine.enroll(node, 'lost');
-    const [host, token] = [observed.host(), await machine.logIn()];
-    const { links = [] } = readHost(host.state(rootNamespaceMounts.identity), 'lost') ?? {};
+    const [runtime, token] = [observed.runtime(), await machine.logIn()];
+    const { links = [] } = readHost(runtime.state(rootNamespaceMounts.identity), 'lost') ?? {};
     const retirement = { principal: links.at(-1)?.principal ?? '', tenant: 'root', retiredMs: 1 };
     const fact = tokenFacts.encode({ type: 'principalRetired', ...retirement, expiresMs: Date.now() + 86_400_000 });
     const lost = {
@@ -191,8 +191,8 @@ describe('removal and containment', () => {
       idempotency: undefined,
       restoredIndex: 0,
     };
-    const listRepeated = () => examineLostTransaction(host, lost).flatMap(({ repeat }) => repeat ?? []);
-    await host.recordFacts({ facts: listRepeated(), expects: [] }, performance.now() + waitTimeoutMs);
+    const listRepeated = () => examineLostTransaction(runtime, lost).flatMap(({ repeat }) => repeat ?? []);
+    await runtime.recordFacts({ facts: listRepeated(), expects: [] }, performance.now() + waitTimeoutMs);
     expect([await isValid(token), (await machine.tryLogIn()).status, listRepeated()]).toEqual([false, 403, []]);
   });
 
@@ -267,7 +267,7 @@ describe('over time', () => {
   test("a removal's block is deleted when no SVID of the host can be valid", async () => {
     const observed = observeHost();
     await findHost(node, 'running');
-    const store = observed.host().state(clusterMounts.token);
+    const store = observed.runtime().state(clusterMounts.token);
     const count = (): number => readContainmentCounter(store, 'retirements/*');
     expect(count()).toBeGreaterThan(0);
     node.advance(33 * 24 * 3_600_000);

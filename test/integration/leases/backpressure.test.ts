@@ -52,14 +52,14 @@ beforeAll(async () => {
   node = await openRecordReplayNode({ directory: folder.path, clusterId, staticKey, image, startMs });
   node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
   await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
-  backpressure = new ExpiryBackpressure(node.host, log);
+  backpressure = new ExpiryBackpressure(node.runtime, log);
   const onRemoved = backpressure.removals.recordRemoval;
   const onFault = (error: unknown): void => void faults.push(error);
-  jobs = new ScheduledJobWorker({ host: node.host, log, shouldRun: () => true, onFault, onRemoved });
+  jobs = new ScheduledJobWorker({ runtime: node.runtime, log, shouldRun: () => true, onFault, onRemoved });
 });
 
 // Without checkpoints, the time that the tests skip would add up to a gap, and the PKI tidy would wait.
-beforeEach(async () => void (await maintainClusterTime(node.host, log, performance.now() + 10_000)));
+beforeEach(async () => void (await maintainClusterTime(node.runtime, log, performance.now() + 10_000)));
 
 afterAll(async () => {
   await jobs.close();
@@ -109,7 +109,7 @@ test('limits new tokens to a share of the removal rate while removal is late', a
   for (let second = 0; second < 5; second++) {
     expect(await countAccepted(10, 'auth/token/create', { ttl: '30s' })).toBe(10);
     node.clock.advance(120_000);
-    await sweepExpiredRecords(node.host, performance.now() + 10_000, cursor, backpressure.removals.recordRemoval);
+    await sweepExpiredRecords(node.runtime, performance.now() + 10_000, cursor, backpressure.removals.recordRemoval);
     await backpressure.updateLimits();
   }
   expect(await countAccepted(5, 'auth/approle/login', { role_id: 'app' })).toBe(5);
@@ -122,10 +122,10 @@ test('limits new tokens to a share of the removal rate while removal is late', a
   expect(await countAccepted(1, 'sys/mfa/validate', { ...validation, mfa_payload: { app: ['xxxxxx'] } })).toBe(0);
   expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(0);
   const limit = { kind: 'tokens', mount: 'auth/token/', per_second: 8 };
-  expect(await listLimitedGroups(node.host, node.clock.wallMs())).toEqual([limit]);
+  expect(await listLimitedGroups(node.runtime, node.clock.wallMs())).toEqual([limit]);
   // The limit lapses if no leader renews it.
   node.clock.advance(3_000);
-  expect(await listLimitedGroups(node.host, node.clock.wallMs())).toEqual([]);
+  expect(await listLimitedGroups(node.runtime, node.clock.wallMs())).toEqual([]);
   expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(1);
   expect(await countAccepted(20, 'auth/token/create', {})).toBe(20);
 });
@@ -134,8 +134,8 @@ test('limits new tokens to a share of the removal rate while removal is late', a
 async function exhaustTokenLimit(): Promise<void> {
   const setLimit = async (untilMs: number): Promise<void> => {
     const fact = hostFacts.encode({ type: 'issuanceLimitSet', group: 'tokens', allowance: 0, untilMs });
-    const facts = [{ mount: internalMountId, factVersion: node.host.factVersion, fact }];
-    await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+    const facts = [{ mount: internalMountId, factVersion: node.runtime.factVersion, fact }];
+    await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   };
   await setLimit(node.clock.wallMs() + 3_000);
   onTestFinished(() => setLimit(0));
@@ -156,13 +156,13 @@ test('does not reveal the correct password to concurrent guesses that reach the 
 
 test('limits only the tenant whose tokens cause the backlog', async () => {
   for (const path of ['sys/namespaces/busy', 'busy/sys/namespaces/dev', 'sys/namespaces/quiet']) await write(path);
-  const own = new ExpiryBackpressure(node.host, log);
+  const own = new ExpiryBackpressure(node.runtime, log);
   const [cursor, token] = [newSweepCursor(), { ttl: '30s', policies: ['default'] }];
   for (let second = 0; second < 5; second++) {
     await countAccepted(10, 'busy/dev/auth/token/create', token);
     for (const prefix of ['', 'quiet/']) await countAccepted(1, `${prefix}auth/token/create`, token);
     node.clock.advance(120_000);
-    await sweepExpiredRecords(node.host, performance.now() + 10_000, cursor, own.removals.recordRemoval);
+    await sweepExpiredRecords(node.runtime, performance.now() + 10_000, cursor, own.removals.recordRemoval);
     await own.updateLimits();
   }
   expect(await countAccepted(20, 'busy/auth/token/create', token)).toBe(8);
@@ -202,12 +202,12 @@ test('removes the other leases of a batch in which one cannot be revoked', async
   const issue = async (): Promise<string> => (await write('mixed/creds/otp', { ip: '127.0.0.1' })).lease!.id;
   const ids = [await issue(), await issue(), await issue()];
   const { lease: mount } = rootNamespaceMounts;
-  const read = (id: string): ReturnType<typeof readLease> => readLease(node.host.state(mount), id);
+  const read = (id: string): ReturnType<typeof readLease> => readLease(node.runtime.state(mount), id);
   // The engine derives a storage key from the payload, and this one is too long.
   const broken = { ...read(ids[0]!)!, id: `${ids[0]}x`, payload: Buffer.alloc(64 * 1024, 'x') };
   const fact = leaseFacts.encode({ type: 'leaseCreated', ...broken });
-  const facts = [{ mount, factVersion: node.host.factVersion, fact }];
-  await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+  const facts = [{ mount, factVersion: node.runtime.factVersion, fact }];
+  await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   node.clock.advance(31_000);
   await expect.poll(() => ids.filter(read)).toEqual([]);
   await expect.poll(() => jobs.counts.failed).toBeGreaterThan(0);

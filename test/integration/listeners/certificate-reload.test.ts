@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { generateClusterCa, generateNodeKey, issueNodeCertificate } from '@lockstep/server/features/cluster/cluster-ca';
-import { readTestConfig } from '@lockstep/server/node/config.fixture';
+import { readTestConfig } from '@lockstep/server/node/config/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

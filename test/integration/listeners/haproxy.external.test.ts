@@ -1,7 +1,7 @@
 import { randomUUID, X509Certificate } from 'node:crypto';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTestConfig } from '@lockstep/server/node/config.fixture';
+import { readTestConfig } from '@lockstep/server/node/config/config.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import {
   haproxyProgram,

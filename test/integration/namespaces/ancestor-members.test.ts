@@ -1,7 +1,7 @@
 // Entities of the root namespace use a tenant's namespace through its groups.
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { NamespaceId } from '@lockstep/contract/ids';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -9,7 +9,7 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
 let node: TestNode;
-let host: Host;
+let runtime: Runtime;
 let root: Session;
 let team: Session;
 let dev: Session;
@@ -18,7 +18,7 @@ let methodId: string;
 beforeAll(async () => {
   const observed = observeHost();
   node = await startTestNode();
-  host = observed.host();
+  runtime = observed.runtime();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
   dev = await team.createTenant('dev');
@@ -43,8 +43,8 @@ describe("a tenant's MFA enforcement on a group", () => {
     const targets = { mountAccessors: [], mountTypes: [], entityIds: [], groupIds: [groupId] };
     const enforcement = { id: groupId, name: groupId, methodIds: [methodId], ...targets };
     const fact = identityFacts.encode({ type: 'mfaEnforcementStored', ...enforcement });
-    const facts = [{ mount, factVersion: host.factVersion, fact }];
-    await host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+    const facts = [{ mount, factVersion: runtime.factVersion, fact }];
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   }
 
   test.each([

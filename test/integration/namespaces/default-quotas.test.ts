@@ -79,7 +79,7 @@ it('refuses defaults before fact version 6', async () => {
   const old = await playRecording(folder, { directory, from: 'the first entry' });
   opened.defer(() => old.close());
   const token = readRecording(folder).rootToken;
-  expect(old.host.factVersion).toBe(5);
+  expect(old.runtime.factVersion).toBe(5);
   for (const operation of ['write', 'delete'] as const)
     await expect(old.send({ operation, path, token })).rejects.toThrow('lockstep upgrade finish');
 });

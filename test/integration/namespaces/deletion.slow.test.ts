@@ -65,24 +65,24 @@ async function restart(): Promise<readonly string[]> {
 
 /** Runs the leader's background work until it commits one transaction or has nothing to do. Later commits fail. */
 async function takeOneStep(): Promise<boolean> {
-  const { host } = node;
-  const record = host.record.bind(host);
+  const { runtime } = node;
+  const record = runtime.record.bind(runtime);
   let commit: ReturnType<typeof record> | undefined;
-  const spy = vi.spyOn(host, 'record').mockImplementation((...transaction) => {
+  const spy = vi.spyOn(runtime, 'record').mockImplementation((...transaction) => {
     if (commit !== undefined) return Promise.reject(new LockstepError('no-leader', 'the leader was killed'));
     return (commit = record(...transaction));
   });
-  await sweepExpiredRecords(host, deadline()).catch((error: unknown) =>
+  await sweepExpiredRecords(runtime, deadline()).catch((error: unknown) =>
     expect(error).toMatchObject({ code: 'no-leader' }),
   );
-  const nowMs = await host.confirmRead(deadline());
+  const nowMs = await runtime.confirmRead(deadline());
   if (
     commit === undefined &&
-    (await listDueJobs(host.state(internalMountId), { nowMs, from: '', limit: 1 })).length > 0
+    (await listDueJobs(runtime.state(internalMountId), { nowMs, from: '', limit: 1 })).length > 0
   ) {
     const log = createLogger({ node: '', wallMs: () => 0, write: () => undefined });
     const worker = new ScheduledJobWorker({
-      host,
+      runtime,
       log,
       shouldRun: () => true,
       onRemoved: () => undefined,
@@ -129,13 +129,13 @@ async function createBusyNamespace(
 
 beforeAll(async () => {
   const fact = encodeFactVersionUpgrade(newestFactVersion);
-  await node.host.recordFacts(
-    { facts: [{ mount: clusterMounts.system, factVersion: node.host.factVersion, fact }], expects: [] },
+  await node.runtime.recordFacts(
+    { facts: [{ mount: clusterMounts.system, factVersion: node.runtime.factVersion, fact }], expects: [] },
     deadline(),
   );
   await send('write', 'sys/leases/resume');
   await send('delete', 'sys/mounts/pki');
-  while ((await sweepExpiredRecords(node.host, deadline())).keys > 0);
+  while ((await sweepExpiredRecords(node.runtime, deadline())).keys > 0);
 });
 
 test('no key, job or database user remains if the leader dies after each step (CVE-2026-42186)', async () => {
@@ -178,7 +178,7 @@ test('a deletion reports a stuck lease, and a forced deletion lists what it leav
     abandoned_leases: [leaseId],
   });
   for (let round = 0; round < 20; round++) {
-    await sweepExpiredRecords(node.host, deadline());
+    await sweepExpiredRecords(node.runtime, deadline());
     node.clock.advance(disabledMountPurgeDelayMs);
   }
   expect((await restart()).filter((key) => key.includes(id))).toEqual([]);

@@ -5,7 +5,7 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
@@ -17,7 +17,7 @@ import { waitUntil } from '../../support/wait.ts';
 import { allCapabilities, observeHost, Session } from './tenants.fixture.ts';
 
 let node: TestNode;
-let host: Host;
+let runtime: Runtime;
 let root: Session;
 /** The administrator of `team/`, and the root token with that namespace's header. */
 let team: Session;
@@ -26,7 +26,7 @@ let rootInTeam: Session;
 beforeAll(async () => {
   const observed = observeHost();
   node = await startTestNode();
-  host = observed.host();
+  runtime = observed.runtime();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
   rootInTeam = root.in('team/');
@@ -39,12 +39,12 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 const getTokenId = ({ token }: Session): string =>
-  deriveTokenId(readSalt(host.state(clusterMounts.token)), Secret.fromText(token));
-const readRecord = (session: Session) => readTokenRecord(host.state(clusterMounts.token), getTokenId(session));
+  deriveTokenId(readSalt(runtime.state(clusterMounts.token)), Secret.fromText(token));
+const readRecord = (session: Session) => readTokenRecord(runtime.state(clusterMounts.token), getTokenId(session));
 const issueLease = (session: Session): Promise<string> =>
   session.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' });
 const hasLease = (id: string): boolean =>
-  readLease(host.state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease), id) !== undefined;
+  readLease(runtime.state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease), id) !== undefined;
 
 function getLeaseId(session: Session): string {
   const { path, id, namespace } = readRecord(session)!;
@@ -126,9 +126,9 @@ describe('in a locked namespace', () => {
   });
 
   test('no other route opens, and none but the unlock opens to its own tokens', async () => {
-    const scope = readScope(host, NamespaceId(String(await root.read('data.id', 'sys/namespaces/team'))));
+    const scope = readScope(runtime, NamespaceId(String(await root.read('data.id', 'sys/namespaces/team'))));
     const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' };
-    const requests = listMountedEngines(host, scope).flatMap(({ path, engine }) =>
+    const requests = listMountedEngines(runtime, scope).flatMap(({ path, engine }) =>
       engine.routes.map((route) => [methods[route.operation], path + route.path.replace(/:\w+\*?/g, 'x')] as const),
     );
     const listOpen = async (session: Session): Promise<readonly string[]> => {

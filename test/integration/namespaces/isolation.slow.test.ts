@@ -8,7 +8,7 @@ import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { describeNodeLocalRoutes } from '@lockstep/server/request/describe/node-paths';
@@ -35,7 +35,7 @@ const canary = 'canary-of-the-victim';
 const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
 
 let node: TestNode;
-let host: Host;
+let runtime: Runtime;
 let root: Session;
 let attacker: Session;
 let victims: readonly Ids[];
@@ -46,7 +46,7 @@ let tenantEndpoints: readonly Endpoint[];
 beforeAll(async () => {
   const observed = observeHost();
   node = await startGrpcTestNode();
-  host = observed.host();
+  runtime = observed.runtime();
   root = new Session(node, node.rootToken);
   attacker = await root.createTenant('a');
   for (const { class: engineClass, kind } of registeredEngines) {
@@ -62,10 +62,10 @@ beforeAll(async () => {
   const toEndpoints = (
     mounts: readonly { path: string; engine: { routes: readonly DocumentedRoute[] } }[],
   ): Endpoint[] => mounts.flatMap(({ path, engine }) => engine.routes.map((route) => ({ mount: path, route })));
-  endpoints = toEndpoints([describeNodeLocalRoutes(host, rootScope.id), ...host.features.mounts]);
+  endpoints = toEndpoints([describeNodeLocalRoutes(runtime, rootScope.id), ...runtime.features.mounts]);
   tenantEndpoints = toEndpoints([
-    describeNodeLocalRoutes(host, attackerId),
-    ...listMountedEngines(host, readScope(host, attackerId)),
+    describeNodeLocalRoutes(runtime, attackerId),
+    ...listMountedEngines(runtime, readScope(runtime, attackerId)),
   ]);
 });
 afterAll(() => node.close());
@@ -178,23 +178,23 @@ function callRoute(
 const listPathFields = (route: DocumentedRoute): readonly string[] =>
   [...route.path.matchAll(/:(\w+)/g)].map(([, name = '']) => name);
 const describeEndpoint = ({ mount, route }: Endpoint): string => `${route.operation} ${mount}${route.path}`;
-const isBuiltIn = ({ mount }: Endpoint): boolean => host.features.mounts.some(({ path }) => path === mount);
+const isBuiltIn = ({ mount }: Endpoint): boolean => runtime.features.mounts.some(({ path }) => path === mount);
 
 /** Returns the version of every key that the attacker must not change: those of B, of the root namespace and of the cluster. */
 async function captureVictimState(): Promise<readonly string[]> {
-  const mounts = [rootScope, readScope(host, victimId)].flatMap((scope) => [
+  const mounts = [rootScope, readScope(runtime, victimId)].flatMap((scope) => [
     ...Object.values(scope.mounts),
-    ...readMountTable(host.state(scope.mounts.system)).all.map(({ id }) => MountId(id)),
+    ...readMountTable(runtime.state(scope.mounts.system)).all.map(({ id }) => MountId(id)),
   ]);
   const versions: string[] = [];
   const add = async (mount: MountId, prefix: string, isIncluded = (_key: string): boolean => true): Promise<void> => {
-    const keys = await host.state(mount).keys({ prefix, limit: 10_000 });
-    versions.push(...keys.filter(isIncluded).map((key) => `${mount}/${key}@${host.state(mount).version(key)}`));
+    const keys = await runtime.state(mount).keys({ prefix, limit: 10_000 });
+    versions.push(...keys.filter(isIncluded).map((key) => `${mount}/${key}@${runtime.state(mount).version(key)}`));
   };
   // The leader writes the version history and the audit heads by itself.
   for (const mount of [...mounts, clusterMounts.forwarding]) await add(mount, '', (key) => key !== 'versions');
   await add(clusterMounts.namespace, '', (key) => key.includes(victimId));
-  const tokens = host.state(clusterMounts.token);
+  const tokens = runtime.state(clusterMounts.token);
   const isVictims = (key: string): boolean =>
     ['', victimId].includes(readTokenRecord(tokens, key.slice('token/'.length))?.namespace ?? 'revoked');
   await add(clusterMounts.token, 'token/', isVictims);

@@ -313,7 +313,7 @@ describe('tokens', () => {
 
   test('revoke-orphan leaves a record only for as long as the token has children', async () => {
     const childless = await team.createToken({});
-    const state = observed.host().state(clusterMounts.token);
+    const state = observed.runtime().state(clusterMounts.token);
     const listKeys = async (): Promise<readonly string[]> =>
       (await Promise.all(['token/', 'child-count/'].map((prefix) => state.keys({ prefix, limit: 1_000 })))).flat();
     const before = await listKeys();
@@ -553,7 +553,7 @@ describe('leases', () => {
     const id = await issue(dev);
     await team.write('sys/namespaces/api-lock/lock/dev');
     node.advance(3_601_000);
-    const leases = observed.host().state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease);
+    const leases = observed.runtime().state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease);
     await waitUntil(async () => readLease(leases, id) === undefined);
     await team.write('sys/namespaces/api-lock/unlock/dev');
   });
@@ -573,7 +573,7 @@ describe('cleanup', () => {
     expect(await session.status('GET', 'auth/token/lookup-self')).toBe(403);
     await team2.send('DELETE', 'sys/auth/moved');
     // Once the mount's data is deleted, the sweeper stops visiting the namespace.
-    const state = observed.host().state(clusterMounts.namespace);
+    const state = observed.runtime().state(clusterMounts.namespace);
     await waitUntil(async () => (await state.keys({ prefix: namespaceSweepPrefix, limit: 1 })).length === 0);
   });
 

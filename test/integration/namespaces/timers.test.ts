@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import { getMountNamespace } from '@lockstep/contract/ids';
 import { readScope } from '@lockstep/server/request/scope';
 import { findDeferral } from '@lockstep/server/apply/job-delays';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { createTestTrustDomain, signTestSvid } from '@lockstep/spiffe/trust-domain.fixture';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
@@ -22,7 +22,7 @@ const endpoint = createServer({ key, cert: pem }, ({ url }, response) => {
   response.end(JSON.stringify({ ...JSON.parse(domain.bundle), spiffe_sequence: number, spiffe_refresh_hint: 5 }));
 });
 let node: TestNode;
-let host: Host;
+let runtime: Runtime;
 let root: Session;
 let address: string;
 
@@ -31,7 +31,7 @@ beforeAll(async () => {
   address = `127.0.0.1:${Object(endpoint.address()).port}`;
   const observed = observeHost();
   node = await startTestNode();
-  host = observed.host();
+  runtime = observed.runtime();
   root = new Session(node, node.rootToken);
 });
 afterAll(async () => {
@@ -62,14 +62,15 @@ const createSource = (path: string) => ({
 });
 
 async function findJob(tenant: Session, timer: string): Promise<DueJob> {
-  const jobs = await listDueJobs(host.state(internalMountId), { nowMs: Infinity, from: '', limit: 100 });
+  const jobs = await listDueJobs(runtime.state(internalMountId), { nowMs: Infinity, from: '', limit: 100 });
   return (
-    jobs.find((job) => readScope(host, getMountNamespace(job.mount)).path === tenant.namespace && job.key === timer) ??
-    expect.unreachable(`no timer ${timer}`)
+    jobs.find(
+      (job) => readScope(runtime, getMountNamespace(job.mount)).path === tenant.namespace && job.key === timer,
+    ) ?? expect.unreachable(`no timer ${timer}`)
   );
 }
 
-const readVersion = (job: DueJob): number => host.state(job.mount).version(job.key);
+const readVersion = (job: DueJob): number => runtime.state(job.mount).version(job.key);
 
 test('a fetch or a check of the parent that finds no change does not rewrite the record', async () => {
   const tenant = await createTenant('steady');
@@ -114,7 +115,7 @@ test("a changing bundle waits for an ancestor's quota, while CAs rotate and leas
     node.advance(6_000);
     await expect.poll(() => readVersion(issuers), polling).not.toBe(version);
   }
-  await expect.poll(() => host.state(expiry.mount).get(expiry.key), polling).toBeUndefined();
+  await expect.poll(() => runtime.state(expiry.mount).get(expiry.key), polling).toBeUndefined();
   // Each fetch costs 30 s of the quota. Without it, there would be eight more.
   expect(sequence - fetches).toBeLessThan(3);
 });
@@ -144,8 +145,8 @@ test('a rotation and an orphan scan whose database is unreachable are retried wi
   const jobs = [await findJob(tenant, 'connection/main'), await findJob(tenant, 'sweep/main')];
   node.advance(600_000);
   for (const job of jobs)
-    await expect.poll(() => findDeferral(host.state(internalMountId), job)?.attempts).toBeGreaterThan(1);
+    await expect.poll(() => findDeferral(runtime.state(internalMountId), job)?.attempts).toBeGreaterThan(1);
   expect(await tenant.read('warnings', 'db/config/main')).toEqual([expect.stringContaining('may not connect')]);
   await node.call('DELETE', 'failing/db/config/main', { token: node.rootToken });
-  expect(jobs.filter((job) => host.state(internalMountId).get(jobRetryStorageKey(job)))).toEqual([]);
+  expect(jobs.filter((job) => runtime.state(internalMountId).get(jobRetryStorageKey(job)))).toEqual([]);
 });

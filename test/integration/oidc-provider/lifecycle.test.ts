@@ -15,7 +15,7 @@ const hourMs = 3_600_000;
 let app: RelyingParty;
 
 const listStoredKeys = (prefix: string): Promise<readonly string[]> =>
-  observed.host().state(rootNamespaceMounts.identity).keys({ prefix, limit: 1_000 });
+  observed.runtime().state(rootNamespaceMounts.identity).keys({ prefix, limit: 1_000 });
 
 beforeAll(async () => {
   expect(await root.ask('identity/oidc/provider?list=true', undefined, 'data.keys')).toEqual(['default']);

@@ -1,6 +1,6 @@
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -17,14 +17,14 @@ import {
 } from './request-fields.fixture.ts';
 
 let node: TestNode;
-let host: Host;
+let runtime: Runtime;
 const write = (path: string, body: JsonObject): ReturnType<TestNode['call']> => node.call('POST', path, { body });
 
 beforeAll(async () => {
   const observed = observeHost();
   node = await startTestNode();
   await mountEveryEngine(node);
-  host = observed.host();
+  runtime = observed.runtime();
 });
 afterAll(async () => await node?.close());
 
@@ -36,7 +36,7 @@ function findDeclaredFields(routes: RequestFieldsByOperation, operation: string)
 
 it('every OpenBao field of a routed operation is declared or has a rule in its engine', async () => {
   const routes = extractRequestFields((await node.call('GET', 'sys/internal/specs/openapi')).body);
-  const mounted = listMountedEngines(host, rootScope);
+  const mounted = listMountedEngines(runtime, rootScope);
   const missing: string[] = [];
   let checked = 0;
   for (const [operation, fields] of readOpenBaoFields()) {

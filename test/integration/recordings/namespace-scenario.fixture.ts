@@ -27,7 +27,7 @@ export async function runNamespaceScenario(node: RecordReplayNode, token: string
     await node.send({ operation: 'delete', path: 'sys/namespaces/gone', data: { force }, token });
   const cursor = newSweepCursor();
   for (let round = 0; round < sweepRounds; round++)
-    await sweepExpiredRecords(node.host, performance.now() + scenarioStepTimeoutMs, cursor);
+    await sweepExpiredRecords(node.runtime, performance.now() + scenarioStepTimeoutMs, cursor);
 }
 
 export const namespaceScenarioVerificationRequests: readonly RecordedRequest[] = [

@@ -128,8 +128,8 @@ export class BackwardCompatibilityScenario {
     await this.#send({ operation: 'delete', path: 'sys/mounts/old' });
     await this.#write('auth/token/create', { ttl: '5m', policies: ['reader'], display_name: 'over' });
     this.#node.clock.advance(idempotencyTtlMs + 60_000);
-    await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
-    await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
+    await sweepExpiredRecords(this.#node.runtime, performance.now() + scenarioStepTimeoutMs);
+    await sweepExpiredRecords(this.#node.runtime, performance.now() + scenarioStepTimeoutMs);
     await runNamespaceScenario(this.#node, this.#rootToken);
   }
 
@@ -374,15 +374,15 @@ export class BackwardCompatibilityScenario {
       facts: options.facts,
       expects: options.expects ?? [],
       idempotency: undefined,
-      restoredIndex: this.#node.host.restoredIndex,
+      restoredIndex: this.#node.runtime.restoredIndex,
     });
-    await this.#node.host.record(transaction, performance.now() + scenarioStepTimeoutMs, {
+    await this.#node.runtime.record(transaction, performance.now() + scenarioStepTimeoutMs, {
       allowedWhenDiskFull: false,
     });
   }
 
   #mountId(path: string): MountId {
-    const found = findMountByPath(this.#node.host.state(rootNamespaceMounts.system), path);
+    const found = findMountByPath(this.#node.runtime.state(rootNamespaceMounts.system), path);
     if (found === undefined) throw new Error(`nothing is mounted at ${path}`);
     return found.view.id;
   }

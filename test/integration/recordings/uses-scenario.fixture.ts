@@ -1,7 +1,7 @@
 import type { FactRecord } from '@lockstep/server/apply/transaction';
-import { toUsesFactRecord } from '@lockstep/server/apply/uses/engine';
-import { storedUseCodec, useCallerCodec, type UsesFact } from '@lockstep/server/apply/uses/facts.generated';
-import { useKey } from '@lockstep/server/apply/uses/keys';
+import { toUsesFactRecord } from '@lockstep/server/apply/inventory/engine';
+import { storedUseCodec, useCallerCodec, type UsesFact } from '@lockstep/server/apply/inventory/facts.generated';
+import { useKey } from '@lockstep/server/apply/inventory/keys';
 
 const caller = { ...useCallerCodec.initial, id: 'web', namespace: 'team', policies: ['reader'], login: 'web' };
 const use = { ...storedUseCodec.initial, namespace: 'team', mount: 'kv', path: 'a/1', capability: 'read', lastMs: 1 };

@@ -11,7 +11,7 @@ import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { pki, spiffe, ssh, transit } from '@lockstep/server/engines';
 import { listMethods, loadDescriptors } from '@lockstep/server/listeners/grpc/protos';
 import { type RpcRoute, rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
-import type { HostFeatures } from '@lockstep/server/request/host-features';
+import type { RuntimeFeatures } from '@lockstep/server/request/runtime-features';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,14 +23,14 @@ import { observeHost } from '../namespaces/tenants.fixture.ts';
 type Routes = readonly Pick<Engine['routes'][number], 'operation' | 'path' | 'aliasOf' | 'waitsForStandby'>[];
 
 let node: TestNode;
-let features: HostFeatures;
+let features: RuntimeFeatures;
 /** The routes of each built-in mount, and of each engine at the path of its kind. */
 let mounts: readonly { readonly path: string; readonly routes: Routes }[];
 
 beforeAll(async () => {
   const observed = observeHost();
   node = await startTestNode();
-  ({ features } = observed.host());
+  ({ features } = observed.runtime());
   mounts = [
     { path: 'sys/', routes: features.nodeRoutes.routes },
     ...features.mounts.map(({ path, engine }) => ({ path, routes: engine.routes })),

@@ -5,7 +5,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError } from '@grpc/g
 import { unauthenticatedAuditLineBurstMax } from '@lockstep/audit/limits';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { NodeConfig } from '@lockstep/server/node/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { requestBodyBytesMax } from '@lockstep/server/listeners/limits';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -14,7 +14,7 @@ import { policyEngine } from '@lockstep/policy/engine';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
-import type { Host } from '@lockstep/server/request/host';
+import type { Runtime } from '@lockstep/server/request/runtime';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { accessorIndexKey, tokenStorageKey } from '@lockstep/auth/token/keys';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -49,15 +49,15 @@ const policy = 'path "*" { capabilities = ["create", "read", "update"] }';
 
 const readers = {
   own: (call: Call) => call.state.get(`${cubbyholePrefix(call.caller?.tokenId ?? '')}read`),
-  other: (_call: Call, host: Host) => host.state(rootNamespaceMounts.policy).get(policyStorageKey('read')),
-  ignored: (_call: Call, host: Host) =>
-    ignoreConflicts(host.state(rootNamespaceMounts.policy), 'a test').get(policyStorageKey('read')),
+  other: (_call: Call, runtime: Runtime) => runtime.state(rootNamespaceMounts.policy).get(policyStorageKey('read')),
+  ignored: (_call: Call, runtime: Runtime) =>
+    ignoreConflicts(runtime.state(rootNamespaceMounts.policy), 'a test').get(policyStorageKey('read')),
   nothing: () => undefined,
   impossible: () => undefined,
 };
 
 /** A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and its reads record no fact. */
-function createProbeMount(host: Host): Host['features']['mounts'] {
+function createProbeMount(runtime: Runtime): Runtime['features']['mounts'] {
   const fact = { type: 'valueStored', tokenId: 'probe', path: 'written', value: Buffer.from('{}') } as const;
   const routes = (['read', 'write', 'delete'] as const).map((operation) =>
     createRouteFactory<CubbyholeFact>()({
@@ -68,7 +68,7 @@ function createProbeMount(host: Host): Host['features']['mounts'] {
       fields: { reader: textField({ description: 'Name of the reader', required: true }) },
       handle: async (call, { reader }) => {
         await setImmediate();
-        readers[reader as keyof typeof readers](call, host);
+        readers[reader as keyof typeof readers](call, runtime);
         if (++runCount === 1) await interrupt?.();
         await onEachRun?.();
         const expects = reader === 'impossible' ? [{ kind: 'unchanged', key: 'missing', version: 1 } as const] : [];
@@ -123,7 +123,7 @@ const logIn = async (credentials: Data) => (await write('auth/approle/login', cr
 
 function findTokenKey(accessor: string): MountKey {
   const mount = clusterMounts.token;
-  const id = node.host.state(mount).get(accessorIndexKey(rootNamespace, accessor))!;
+  const id = node.runtime.state(mount).get(accessorIndexKey(rootNamespace, accessor))!;
   return { mount, key: tokenStorageKey(Buffer.from(id).toString()) };
 }
 
@@ -161,7 +161,7 @@ describe('a handler that states no expectation', () => {
 
 describe('a request that keeps conflicting', () => {
   const writePolicy = () => write('sys/policies/acl/read', { policy });
-  const listReservations = () => node.host.conflicts.reservations.read().reservations;
+  const listReservations = () => node.runtime.conflicts.reservations.read().reservations;
   const keyHashes = [hashKey({ mount: rootNamespaceMounts.policy, key: policyStorageKey('read') })];
 
   function interruptEachRun(change: typeof onEachRun): void {
@@ -189,11 +189,11 @@ describe('a request that keeps conflicting', () => {
 
   test("is delayed by a failed node's reservation only until that expires, and a deletion not at all", async () => {
     await writePolicy();
-    await node.host.conflicts.reservations.reserve({ holder: 'failed', tenant: 'root', keyHashes });
+    await node.runtime.conflicts.reservations.reserve({ holder: 'failed', tenant: 'root', keyHashes });
     await node.send({ operation: 'delete', path: 'sys/policies/acl/read', token: rootToken });
     const delayed = writePolicy();
     await write('kv/unrelated', { a: 1 });
-    expect(readers.other(undefined as never, node.host)).toBeUndefined();
+    expect(readers.other(undefined as never, node.runtime)).toBeUndefined();
     node.clock.advance(reservationLifetimeMs);
     await write('kv/unrelated', { a: 1 });
     await delayed;
@@ -206,7 +206,7 @@ describe('a request that keeps conflicting', () => {
       const { clientToken: token, accessor } = await logIn(await createSecretId());
       const { promise: ended, resolve: end } = Promise.withResolvers<void>();
       const address = { tenant: rootNamespace, route: 'write renew-self', ...findTokenKey(accessor) };
-      node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+      node.runtime.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
       const errors: unknown[] = [];
       const request = { operation: 'write', path: 'auth/token/renew-self', token } as const;
       const renewals = Array.from({ length: count }, () =>
@@ -233,13 +233,13 @@ describe('a request that keeps conflicting', () => {
       const { promise: ended, resolve: end } = Promise.withResolvers<void>();
       const key = { mount: rootNamespaceMounts.policy, key: policyStorageKey('read') };
       const address = { tenant: rootNamespace, route: 'delete :reader', ...key };
-      node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+      node.runtime.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
       interruptEachRun(writePolicy);
       const clients = Array.from({ length: 70 }, () => new AbortController());
       const results = Promise.allSettled(
         clients.map(({ signal }) => node.send({ operation: 'delete', path: 'probe/other', token: rootToken, signal })),
       );
-      await expect.poll(() => node.host.conflicts.countWaiting(address)).toBe(clients.length);
+      await expect.poll(() => node.runtime.conflicts.countWaiting(address)).toBe(clients.length);
       onEachRun = undefined;
       for (const client of clients) client.abort();
       end();
@@ -252,7 +252,7 @@ describe('a request that keeps conflicting', () => {
       onTestFinished(() => end());
       const address = { tenant: rootNamespace, route: 'flood', mount: clusterMounts.token, key: 'flood' };
       for (let count = 0; count < 3_000; count++)
-        node.host.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
+        node.runtime.conflicts.add(address, { keyHashes: [], isRepeat: false, start: () => ended, fail: () => end() });
       await write('transit/keys/rotated');
       await Promise.all(Array.from({ length: 10 }, () => write('transit/keys/rotated/rotate')));
     });
@@ -260,7 +260,7 @@ describe('a request that keeps conflicting', () => {
 
   test("gets a reservation although another tenant's are at their limit", async () => {
     const reserve = (holder: string, tenant: string) =>
-      node.host.conflicts.reservations.reserve({ holder, tenant, keyHashes: ['a'] });
+      node.runtime.conflicts.reservations.reserve({ holder, tenant, keyHashes: ['a'] });
     const sequences = await Promise.all(Array.from({ length: 200 }, (_, at) => reserve(`h${at}`, 'greedy')));
     expect(sequences.filter((sequence) => sequence !== undefined)).toHaveLength(reservationsPerTenantMax);
     expect(await reserve('modest', 'other')).toBeDefined();
@@ -277,7 +277,7 @@ describe('an idempotent retry of a login', () => {
     const credentials = await createSecretId();
     const earlier = await send(credentials);
     const reserve = (keyHashes: readonly string[]) =>
-      node.host.conflicts.reservations.reserve({ holder: 'other', tenant: rootNamespace, keyHashes });
+      node.runtime.conflicts.reservations.reserve({ holder: 'other', tenant: rootNamespace, keyHashes });
     await reserve([hashKey(findTokenKey(earlier.accessor))]);
     const { appliedIndex } = node.state;
     const retry = send(credentials);

@@ -95,7 +95,7 @@ async function createJwtUser() {
 
 describe('at fact version 5', () => {
   test('a login in two requests is refused only if it would change groups', async () => {
-    expect(node.host.factVersion).toBe(5);
+    expect(node.runtime.factVersion).toBe(5);
     const { logIn, readIdentity, validate } = await createJwtUser();
     await expect(logIn({ groups: ['admins'] })).rejects.toThrow('lockstep upgrade finish');
     expect(await readIdentity()).toEqual({ policies: ['staff'], team: 'old' });
@@ -107,7 +107,7 @@ describe('a login that awaits MFA', () => {
   beforeAll(async () => {
     const fact = systemFacts.encode({ type: 'factVersionRaised', version: 6 });
     const facts = [{ mount: rootNamespaceMounts.system, factVersion: 5, fact }];
-    await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+    await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   });
 
   test('changes groups and alias metadata only when it is complete', async () => {
@@ -167,8 +167,8 @@ describe('a login that awaits MFA', () => {
     await enforceMfa(accessor);
     const logIn = (password = 'first'): Promise<Reply> => post(`${path}/login/ann`, { password });
     await expect(logIn('wrong')).rejects.toThrow('invalid username or password');
-    const mount = findMountByPath(node.host.state(rootNamespaceMounts.system), `${path}/`)?.view.id ?? MountId('');
-    const state = node.host.state(mount);
+    const mount = findMountByPath(node.runtime.state(rootNamespaceMounts.system), `${path}/`)?.view.id ?? MountId('');
+    const state = node.runtime.state(mount);
     const readUser = () => ({
       hasFailures: state.get('failures/ann') !== undefined,
       isRehashed: Buffer.from(state.get('role/ann') ?? []).includes('$argon2id$'),
@@ -207,8 +207,8 @@ describe('a refused login', () => {
 
   async function setTokenLimit(untilMs: number): Promise<void> {
     const fact = hostFacts.encode({ type: 'issuanceLimitSet', group: 'tokens', allowance: 0, untilMs });
-    const facts = [{ mount: internalMountId, factVersion: node.host.factVersion, fact }];
-    await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+    const facts = [{ mount: internalMountId, factVersion: node.runtime.factVersion, fact }];
+    await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   }
 
   test.each<[string, (role: Awaited<ReturnType<typeof createAppRole>>) => Promise<unknown>]>([

@@ -86,11 +86,11 @@ test('a waiting slow task is dropped when its client has gone', async () => {
 test('a waiting slow task is refused at its deadline, and never runs', async ({ onTestFinished }) => {
   const { node, close } = await openRestoreTestNode();
   onTestFinished(close);
-  const mount = resolveMount(node.host, rootScope, 'read', 'secret/data/a');
+  const mount = resolveMount(node.runtime, rootScope, 'read', 'secret/data/a');
   assert(mount !== undefined);
   const options = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
   const run = (ms: number, argument?: Int32Array): Promise<unknown> =>
-    node.host
+    node.runtime
       .createCall({ ...options, deadline: performance.now() + ms })
       .offload({ ...quick, argument, isSlow: true });
   const [gate, neverOpened] = [closedGate(), closedGate()];

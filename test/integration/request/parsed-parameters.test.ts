@@ -53,7 +53,7 @@ let cases: readonly (Parameter & { readonly spellings: readonly Spelling[] })[];
 beforeAll(async () => {
   const observed = observeHost();
   const node = await startTestNode();
-  const { mounts, nodeRoutes } = observed.host().features;
+  const { mounts, nodeRoutes } = observed.runtime().features;
   await node.close();
   const engines = [...registeredEngines, ...mounts.map(({ engine }) => engine)];
   const parameters = [...nodeRoutes.routes, ...engines.flatMap(({ routes }) => routes)].flatMap(listParameters);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { requestBreakGlassToken } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readTestConfig } from '@lockstep/server/node/config.fixture';
+import { readTestConfig } from '@lockstep/server/node/config/config.fixture';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';

@@ -328,8 +328,8 @@ describe('a restore', () => {
       return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     };
     const record = (transaction: Buffer): Promise<unknown> =>
-      node.host.record(transaction, performance.now() + 5_000, { allowedWhenDiskFull: false });
-    const before = decide(node.host.restoredIndex);
+      node.runtime.record(transaction, performance.now() + 5_000, { allowedWhenDiskFull: false });
+    const before = decide(node.runtime.restoredIndex);
     const { index } = await restore(await save());
     expect(await record(before)).toEqual({ kind: 'conflict', expect: { kind: 'restored' } });
     expect(await record(decide(index - 1))).toEqual({ kind: 'conflict', expect: { kind: 'restored' } });
@@ -383,13 +383,13 @@ describe('a restore', () => {
     await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
     await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/-force -verify/);
     // A cluster whose data is all in namespaces is not a new cluster either.
-    const { host } = node;
-    const { mounts } = readMountTable(host.state(rootNamespaceMounts.system));
+    const { runtime } = node;
+    const { mounts } = readMountTable(runtime.state(rootNamespaceMounts.system));
     const facts = [
       encodeFactVersionUpgrade(newestFactVersion),
       ...mounts.map(({ id }) => systemFacts.encode({ type: 'mountDisabled', id })),
     ].map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: oldestFactVersion, fact }));
-    await host.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
     await ask({ operation: 'write', path: 'sys/namespaces/team' });
     await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
 

@@ -78,7 +78,7 @@ afterAll(async () => {
 
 const write = (path: string, data = {}) => node.send({ operation: 'write', path, data, token });
 const getDeadline = (): number => performance.now() + waitTimeoutMs;
-const getRunTime = (job: Job): number | undefined => getJobRunTime(node.host.state(internalMountId), job);
+const getRunTime = (job: Job): number | undefined => getJobRunTime(node.runtime.state(internalMountId), job);
 const keyJob = { mount: rootNamespaceMounts.identity, key: oidcSigningKeyStorageKey('a') };
 const rotate = () => write('identity/oidc/key/a/rotate');
 
@@ -106,12 +106,12 @@ function wrapLog(real: ReplicatedLog): ReplicatedLog {
 async function runKeyTimer(): Promise<void> {
   const due = { ...keyJob, atMs: getRunTime(keyJob) ?? 0, indexKey: '' };
   const context = { now: TimeMs(node.clock.wallMs()), signal, deadline: getDeadline() };
-  await Promise.allSettled([new TimerRunner(node.host, log, signal).run(due, context)]);
+  await Promise.allSettled([new TimerRunner(node.runtime, log, signal).run(due, context)]);
 }
 
 async function scheduleNow(job: Job): Promise<void> {
-  const facts = [buildHostFact(node.host, { type: 'jobScheduled', ...job, atMs: node.clock.wallMs() })];
-  await node.host.recordFacts({ facts, expects: [] }, getDeadline());
+  const facts = [buildHostFact(node.runtime, { type: 'jobScheduled', ...job, atMs: node.clock.wallMs() })];
+  await node.runtime.recordFacts({ facts, expects: [] }, getDeadline());
 }
 
 const drop = async (): Promise<WriteOutcome> => unknown;
@@ -138,7 +138,7 @@ test('a failed run is deferred if nothing has set its timer', async () => {
   interceptCommits([drop]);
   await runKeyTimer();
   expect(getRunTime(keyJob)).toBe(node.clock.wallMs() + 1_000);
-  expect(readFailures(node.host, keyJob, 0).attempts).toBe(1);
+  expect(readFailures(node.runtime, keyJob, 0).attempts).toBe(1);
 });
 
 test('a timer that runs early is set again', async () => {
@@ -157,7 +157,7 @@ async function runJobsUntil(condition: () => boolean): Promise<void> {
   const faults: unknown[] = [];
   const onFault = (error: unknown): void => void faults.push(error);
   const jobs = new ScheduledJobWorker({
-    host: node.host,
+    runtime: node.runtime,
     log,
     shouldRun: () => true,
     onFault,
@@ -182,13 +182,14 @@ test('a lease keeps its new expiry if a renewal precedes the deferral of its rev
     renewedMs,
     payload: Buffer.from('01', 'hex'),
   });
-  const renewal = { facts: [{ mount: job.mount, factVersion: node.host.factVersion, fact }], expects: [] };
+  const renewal = { facts: [{ mount: job.mount, factVersion: node.runtime.factVersion, fact }], expects: [] };
   let outcome: WriteOutcome | undefined;
   // The batch fails, and then the single revocation.
   interceptCommits([
     drop,
     drop,
-    async (commit) => (outcome = await node.host.recordFacts(renewal, getDeadline()).then<WriteOutcome, never>(commit)),
+    async (commit) =>
+      (outcome = await node.runtime.recordFacts(renewal, getDeadline()).then<WriteOutcome, never>(commit)),
   ]);
   await runJobsUntil(() => outcome !== undefined);
   expect(getRunTime(job)).toBe(renewedMs + hourMs);
@@ -209,8 +210,8 @@ async function listOverdue(limit: number, from = ''): Promise<readonly unknown[]
 
 test('lists each overdue rotation once, even if its timer is lost, for any size of a page', async () => {
   await createKey();
-  const lost = buildDoneFact(node.host, { ...keyJob, atMs: getRunTime(keyJob) ?? 0 });
-  await node.host.recordFacts({ facts: [lost], expects: [] }, getDeadline());
+  const lost = buildDoneFact(node.runtime, { ...keyJob, atMs: getRunTime(keyJob) ?? 0 });
+  await node.runtime.recordFacts({ facts: [lost], expects: [] }, getDeadline());
   await write('pki/config/rotation', { enabled: true, ttl: '700h' });
   for (const path of ['sys/namespaces/a', 'a/sys/namespaces/b']) await write(path);
   for (const type of ['transit', 'spiffe']) await write(`a/b/sys/mounts/${type}`, { type });

@@ -95,9 +95,9 @@ test('raises the fact version only when an operator finishes the upgrade', async
       can_finish: true,
     });
     expect(await callUpgrade('write', { dry_run: true })).toMatchObject({ fact_version: oldestFactVersion });
-    expect(node.host.factVersion).toBe(oldestFactVersion);
+    expect(node.runtime.factVersion).toBe(oldestFactVersion);
     expect(await callUpgrade('write')).toMatchObject({ fact_version: next, can_finish: false });
-    expect(node.host.factVersion).toBe(next);
+    expect(node.runtime.factVersion).toBe(next);
     // Finishing the upgrade is idempotent.
     expect(await callUpgrade('write')).toMatchObject({ fact_version: next });
   } finally {

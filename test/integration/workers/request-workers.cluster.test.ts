@@ -8,7 +8,7 @@ import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import type { NodeConfig } from '@lockstep/server/node/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';

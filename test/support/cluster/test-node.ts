@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { type AdminRequest, type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevNodeFiles } from '@lockstep/dev-cluster/cluster-files';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
-import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
+import { type NodeConfig, readConfig } from '@lockstep/server/node/config/config';
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';

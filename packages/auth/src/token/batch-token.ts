@@ -3,7 +3,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
 import { batchTokenLeadMsMax, batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 import { shiftTokenBack } from './token-record.ts';
 import { isBlocked } from './containment/blocks.ts';
 import { getTokenLinks } from './links.ts';
@@ -25,9 +25,12 @@ export function generateBatchTokenId(random: (size: number) => Buffer): string {
   return `${batchIdPrefix}${random(12).toString('hex')}`;
 }
 
-export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken' | 'timeOffsetMs'>, issued: IssuedToken): Secret {
-  const record = shiftTokenBack(toToken(issued), -host.timeOffsetMs());
-  const text = batchTokenPrefix + Buffer.from(host.sealToken(issuedTokenCodec.encode(record))).toString('base64url');
+export function sealBatchToken(
+  runtime: Pick<TokenEngineRuntime, 'sealToken' | 'timeOffsetMs'>,
+  issued: IssuedToken,
+): Secret {
+  const record = shiftTokenBack(toToken(issued), -runtime.timeOffsetMs());
+  const text = batchTokenPrefix + Buffer.from(runtime.sealToken(issuedTokenCodec.encode(record))).toString('base64url');
   if (text.length > batchTokenLengthMax)
     throw new LockstepError(
       'invalid-input',
@@ -41,11 +44,11 @@ export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken' | 'timeOf
  * future, is contained or has an invalid parent.
  */
 export function openBatchToken(
-  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
+  runtime: Pick<TokenEngineRuntime, 'openToken' | 'timeOffsetMs'>,
   state: Parameters<typeof lookupToken>[0],
   { presented, nowMs }: { readonly presented: Secret; readonly nowMs: number },
 ): Token | undefined {
-  const issued = decryptBatchToken(host, presented);
+  const issued = decryptBatchToken(runtime, presented);
   if (issued === undefined) return undefined;
   if (nowMs >= issued.expiresMs || issued.createdMs > nowMs + batchTokenLeadMsMax) return undefined;
   const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
@@ -54,7 +57,7 @@ export function openBatchToken(
 
 /** Returns the record of a batch token that this cluster issued, even if the token is no longer valid. */
 export function decryptBatchToken(
-  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
+  runtime: Pick<TokenEngineRuntime, 'openToken' | 'timeOffsetMs'>,
   presented: Secret,
 ): Token | undefined {
   const text = presented.reveal();
@@ -63,9 +66,9 @@ export function decryptBatchToken(
     text.subarray(0, batchTokenPrefix.length).toString('latin1') !== batchTokenPrefix
   )
     return undefined;
-  const opened = host.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
+  const opened = runtime.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
-  return shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), host.timeOffsetMs());
+  return shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), runtime.timeOffsetMs());
 }
 
 const toToken = (issued: IssuedToken): Token => ({ ...issued, renewedMs: 0, isReleased: false });

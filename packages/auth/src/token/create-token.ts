@@ -12,7 +12,7 @@ import { generateBatchTokenId, isBatchToken, sealBatchToken } from './batch-toke
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';
 import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 import { tokenStorageKey } from './keys.ts';
 import { tokenAncestorsMax, displayNameLengthMax } from './limits.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
@@ -45,20 +45,20 @@ interface CreationMode {
 export function createToken(
   call: Call,
   request: CreateRequest,
-  options: { readonly mode: CreationMode; readonly host: TokenEngineHost },
+  options: { readonly mode: CreationMode; readonly runtime: TokenEngineRuntime },
 ): BuiltInDecision<TokenFact> {
-  const { mode, host } = options;
-  const parent = toParentInNamespace(call, request, requireCallerToken(call, host));
+  const { mode, runtime } = options;
+  const parent = toParentInNamespace(call, request, requireCallerToken(call, runtime));
   if (isBatchToken(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
   if (parent.numUses > 0) throw new LockstepError('invalid-input', 'restricted use token cannot generate child tokens');
   checkSudoFields(call, request, mode);
   const requested = { ...request, ttl: request.ttl || request.lease };
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
-  const entity = request.entity_alias === '' ? undefined : host.resolveAliasEntity(call, request.entity_alias);
-  const context = { parent, mode, host, aliasEntityId: entity?.entityId ?? '' };
+  const entity = request.entity_alias === '' ? undefined : runtime.resolveAliasEntity(call, request.entity_alias);
+  const context = { parent, mode, runtime, aliasEntityId: entity?.entityId ?? '' };
   const decision = params.type === 'batch' ? createBatch(call, params, context) : createService(call, params, context);
-  const annotated = annotateReply(call, decision, host);
+  const annotated = annotateReply(call, decision, runtime);
   return entity === undefined ? annotated : { ...annotated, builtIn: { kind: 'store-identity', facts: entity.facts } };
 }
 
@@ -84,15 +84,19 @@ function toParentInNamespace({ namespace, caller }: Call, request: CreateRequest
  * Adds identity policies to the reply. Also adds a warning for unknown policies, which are allowed because they may be
  * created later.
  */
-function annotateReply({ namespace }: Call, decision: Decision<TokenFact>, host: TokenEngineHost): Decision<TokenFact> {
+function annotateReply(
+  { namespace }: Call,
+  decision: Decision<TokenFact>,
+  runtime: TokenEngineRuntime,
+): Decision<TokenFact> {
   const { reply } = decision;
   if (typeof reply === 'function') return decision;
   const { auth } = reply;
   if (auth === undefined) return decision;
-  const unknown = host.unknownPolicies(namespace.id, auth.policies).map((name) => `Policy "${name}" does not exist`);
+  const unknown = runtime.unknownPolicies(namespace.id, auth.policies).map((name) => `Policy "${name}" does not exist`);
   const annotated = {
     ...reply,
-    auth: withIdentityPolicies(auth, host.identityPolicies(namespace.id, auth.entityId ?? '')),
+    auth: withIdentityPolicies(auth, runtime.identityPolicies(namespace.id, auth.entityId ?? '')),
   };
   return {
     ...decision,
@@ -236,7 +240,7 @@ function restrictToParentCidrs({ boundCidrs }: Token, requested: readonly string
 function createBatch(
   call: Call,
   request: CreateRequest,
-  { parent, mode, host, aliasEntityId }: CreationContext & { readonly host: TokenEngineHost },
+  { parent, mode, runtime, aliasEntityId }: CreationContext & { readonly runtime: TokenEngineRuntime },
 ): Decision<TokenFact> {
   const unsupported = (['period', 'num_uses', 'explicit_max_ttl'] as const).find((field) => request[field] > 0);
   if (unsupported !== undefined)
@@ -266,7 +270,7 @@ function createBatch(
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId, satisfiedMfa: [] }),
   });
   const given = {
-    token: sealBatchToken(host, issued).revealText(),
+    token: sealBatchToken(runtime, issued).revealText(),
     ttlSeconds: ttl.seconds,
     isOrphan: issued.parentId === '',
   };

@@ -27,7 +27,7 @@ import {
 } from './require-token.ts';
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 
 const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
@@ -37,31 +37,32 @@ const route = createBuiltInRouteFactory<TokenFact>();
 function lookup(
   call: Call,
   found: Token | undefined,
-  { presentedToken, host }: { readonly presentedToken: string; readonly host: TokenEngineHost },
+  { presentedToken, runtime }: { readonly presentedToken: string; readonly runtime: TokenEngineRuntime },
 ): Decision<TokenFact> {
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
-  const identity = host.identityPolicies(getTokenNamespace(found), found.entityId);
+  const identity = runtime.identityPolicies(getTokenNamespace(found), found.entityId);
   // `external_namespace_policies` stays empty, because filling it would read the groups of every descendant namespace.
   const identityFields = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
   const path = found.namespace === '' ? {} : { namespace_path: call.namespace.path };
   return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields, ...path } } };
 }
 
-function requireByValue(call: Call, value: string, host: TokenEngineHost): Token {
-  const found = findTokenByValue(call, value, host);
+function requireByValue(call: Call, value: string, runtime: TokenEngineRuntime): Token {
+  const found = findTokenByValue(call, value, runtime);
   if (found === undefined) throw new LockstepError('invalid-input', 'token not found');
   return found;
 }
 
-const createRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
+const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create',
     summary: "Create a child of the caller's token",
     fields: createTokenFields,
     onRepeat: 'supersede',
-    handle: (call, fields) => createToken(call, fields, { host, mode: { isOrphan: false, path: 'auth/token/create' } }),
+    handle: (call, fields) =>
+      createToken(call, fields, { runtime, mode: { isOrphan: false, path: 'auth/token/create' } }),
   }),
   route({
     operation: 'write',
@@ -71,11 +72,11 @@ const createRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     fields: createTokenFields,
     onRepeat: 'supersede',
     handle: (call, fields) =>
-      createToken(call, fields, { host, mode: { isOrphan: true, path: 'auth/token/create-orphan' } }),
+      createToken(call, fields, { runtime, mode: { isOrphan: true, path: 'auth/token/create-orphan' } }),
   }),
 ];
 
-const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
+const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
   // The Go client uses GET; older clients use POST.
   ...(['read', 'write'] as const).map((operation) =>
     route({
@@ -84,7 +85,8 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       findSubject: () => ({ kind: 'token', value: '' }),
       summary: "Look up the caller's token",
       fields: {},
-      handle: (call) => lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host }),
+      handle: (call) =>
+        lookup(call, requireCallerToken(call, runtime), { presentedToken: revealCallerToken(call), runtime }),
     }),
   ),
   ...(['read', 'write'] as const).map((operation) =>
@@ -97,8 +99,8 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       findSubject: (fields) => ({ kind: 'token', value: fields.token }),
       handle: (call, fields) =>
         fields.token === ''
-          ? lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host })
-          : lookup(call, findTokenByValue(call, fields.token, host), { presentedToken: fields.token, host }),
+          ? lookup(call, requireCallerToken(call, runtime), { presentedToken: revealCallerToken(call), runtime })
+          : lookup(call, findTokenByValue(call, fields.token, runtime), { presentedToken: fields.token, runtime }),
     }),
   ),
   route({
@@ -107,7 +109,8 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     summary: 'Look up a token by accessor, without revealing the token',
     lockExemption: 'revocation',
     fields: { accessor },
-    handle: (call, fields) => lookup(call, requireTokenByAccessor(call, fields.accessor), { presentedToken: '', host }),
+    handle: (call, fields) =>
+      lookup(call, requireTokenByAccessor(call, fields.accessor), { presentedToken: '', runtime }),
   }),
   route({
     operation: 'list',
@@ -131,7 +134,7 @@ function ignoreTokenActivity(call: Call): Call {
   };
 }
 
-const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
+const renewRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-self',
@@ -144,11 +147,11 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireCallerToken(call, host),
+          token: requireCallerToken(call, runtime),
           incrementSeconds: fields.increment,
           presentedToken: revealCallerToken(call),
         },
-        host,
+        runtime,
       ),
   }),
   route({
@@ -163,11 +166,11 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireByValue(ignoreTokenActivity(call), fields.token, host),
+          token: requireByValue(ignoreTokenActivity(call), fields.token, runtime),
           incrementSeconds: fields.increment,
           presentedToken: fields.token,
         },
-        host,
+        runtime,
       ),
   }),
   route({
@@ -185,12 +188,12 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
           incrementSeconds: fields.increment,
           presentedToken: '',
         },
-        host,
+        runtime,
       ),
   }),
 ];
 
-const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
+const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
@@ -199,7 +202,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     summary: "Revoke the caller's token and its descendants",
     allowedWhenDiskFull: true,
     fields: {},
-    handle: (call) => revokeToken(requireCallerToken(call, host), { orphansChildren: false }),
+    handle: (call) => revokeToken(requireCallerToken(call, runtime), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -210,7 +213,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     allowedWhenDiskFull: true,
     fields: { token },
     findSubject: (fields) => ({ kind: 'token', value: fields.token }),
-    handle: (call, fields) => revokeToken(findAnyTokenByValue(call, fields.token, host), { orphansChildren: false }),
+    handle: (call, fields) => revokeToken(findAnyTokenByValue(call, fields.token, runtime), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -239,7 +242,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     needsSudo: true,
     handle: (call, fields) => {
-      const found = findAnyTokenByValue(ignoreTokenActivity(call), fields.token, host);
+      const found = findAnyTokenByValue(ignoreTokenActivity(call), fields.token, runtime);
       // A limited-use token has no children, and its holder changes its use count.
       if (found?.numUses !== 0) return revokeToken(found, { orphansChildren: false });
       // The children of an invalid token are invalid too. Orphaning them would make them valid again.
@@ -262,8 +265,8 @@ const tidyRoute = route({
   }),
 });
 
-/** Creates the token engine, using the node services in `host`. */
-export function createTokenEngine(host: TokenEngineHost): Engine {
+/** Creates the token engine, using the node services in `runtime`. */
+export function createTokenEngine(runtime: TokenEngineRuntime): Engine {
   return defineEngine<TokenFact>({
     class: 'auth',
     kind: 'token',
@@ -273,20 +276,20 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
     facts: tokenFacts,
     standby: { ordinaryWrites: ['create*', 'lookup*', 'renew*', 'tidy'] },
     routes: [
-      ...createRoutes(host),
-      ...roleRoutes(host),
-      ...lookupRoutes(host),
+      ...createRoutes(runtime),
+      ...roleRoutes(runtime),
+      ...lookupRoutes(runtime),
       // Renewing a token calls its auth method.
       // A renewal calls the token's auth method. The server knows that method in advance only for the caller's token.
-      ...renewRoutes(host).map((renewal) => ({ ...renewal, needsMainThread: renewal.path !== 'renew-self' })),
-      ...revokeRoutes(host),
+      ...renewRoutes(runtime).map((renewal) => ({ ...renewal, needsMainThread: renewal.path !== 'renew-self' })),
+      ...revokeRoutes(runtime),
       tidyRoute,
     ],
     apply: applyTokenFact,
   });
 }
 
-/** The token engine's `apply` function on its own, for callers that do not have a `TokenEngineHost`. */
+/** The token engine's `apply` function on its own, for callers that do not have a `TokenEngineRuntime`. */
 export const tokenFactApplier: Pick<Engine, 'apply' | 'decodeFact'> = {
   decodeFact: (fact) => tokenFacts.decode(fact),
   apply: (state, fact, at) => applyTokenFact(state, tokenFacts.decode(fact), at),

@@ -11,7 +11,7 @@ import { tokenStorageKey } from './keys.ts';
 import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
 import { buildAuthReply } from './replies.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
@@ -30,7 +30,7 @@ export interface LoginToken {
 
 interface LoginTokenOptions {
   readonly tokens: Pick<ReadableState, 'get'>;
-  readonly host: Pick<TokenEngineHost, 'sealToken' | 'timeOffsetMs'>;
+  readonly runtime: Pick<TokenEngineRuntime, 'sealToken' | 'timeOffsetMs'>;
   readonly mount: MountView;
   /** Login path, such as `auth/approle/login`. */
   readonly path: string;
@@ -90,7 +90,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
     loginRole: login.role ?? '',
     satisfiedMfa: options.satisfiedMfa ?? [],
   });
-  const clientToken = makesBatch ? sealBatchToken(options.host, issued) : token;
+  const clientToken = makesBatch ? sealBatchToken(options.runtime, issued) : token;
   return {
     record: makesBatch
       ? undefined
@@ -105,10 +105,10 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
 }
 
 /** Adds the links of the presented credential, the alias and the entity. A grant has none before fact version 7. */
-function inheritLinks({ login, mount, entityId, now, host }: LoginTokenOptions, token: IssuedToken): IssuedToken {
+function inheritLinks({ login, mount, entityId, now, runtime }: LoginTokenOptions, token: IssuedToken): IssuedToken {
   const { provenance, alias } = login;
   if (provenance === undefined) return token;
-  const timeMs = now + host.timeOffsetMs();
+  const timeMs = now + runtime.timeOffsetMs();
   const linked = withLinks(token, appendIdentityLinks(provenance, { mount, alias, entityId }, timeMs), timeMs);
   requireLinksWithinLimit(linked.links);
   return linked;

@@ -9,7 +9,7 @@ import { hasParent, type Token } from './lookup.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
 import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
 import { readRole } from './roles.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 import { calculateTtl } from '@lockstep/contract/ttl';
 
 /**
@@ -19,7 +19,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 export async function renewToken(
   call: Call,
   renewal: { readonly token: Token; readonly incrementSeconds: number; readonly presentedToken: string },
-  services: TokenEngineHost,
+  services: TokenEngineRuntime,
 ): Promise<Decision<TokenFact>> {
   const { token } = renewal;
   if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
@@ -56,7 +56,7 @@ export async function renewToken(
 async function resolveRenewalBounds(
   call: Call,
   token: Token,
-  services: TokenEngineHost,
+  services: TokenEngineRuntime,
   incrementSeconds: number,
 ): Promise<{
   readonly mount: MountView;

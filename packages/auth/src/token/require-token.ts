@@ -14,12 +14,13 @@ import {
   getTokenLineage,
 } from './lookup.ts';
 import { isSessionCredential } from './session-credential.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
-export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>): Token {
+export function requireCallerToken(call: Call, runtime: Pick<TokenEngineRuntime, 'openToken' | 'timeOffsetMs'>): Token {
   const state = ignoreConflicts(call.state, '`token-alive` checks the token and its ancestors');
-  const batch = call.presentedToken && openBatchToken(host, state, { presented: call.presentedToken, nowMs: call.now });
+  const batch =
+    call.presentedToken && openBatchToken(runtime, state, { presented: call.presentedToken, nowMs: call.now });
   if (batch !== undefined) return batch;
   const found = call.caller === undefined ? undefined : lookupToken(state, call.caller.tokenId, call.now);
   if (found?.kind !== 'alive') throw new LockstepError('denied', 'permission denied');
@@ -30,9 +31,9 @@ export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'open
 export function findTokenByValue(
   call: Call,
   value: string,
-  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
+  runtime: Pick<TokenEngineRuntime, 'openToken' | 'timeOffsetMs'>,
 ): Token | undefined {
-  const token = findAnyTokenByValue(call, value, host);
+  const token = findAnyTokenByValue(call, value, runtime);
   return requireLineageOutsideStep(
     call,
     token !== undefined && isBatchToken(token) ? token : keepIfAlive(call.state, token, call.now),
@@ -49,12 +50,13 @@ function requireLineageOutsideStep(call: Call, token: Token | undefined): Token 
 export function findAnyTokenByValue(
   call: Call,
   value: string,
-  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
+  runtime: Pick<TokenEngineRuntime, 'openToken' | 'timeOffsetMs'>,
 ): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
   const presented = Secret.fromText(value);
   const token =
-    openBatchToken(host, call.state, { presented, nowMs: call.now }) ?? readTokenRecordByValue(call.state, presented);
+    openBatchToken(runtime, call.state, { presented, nowMs: call.now }) ??
+    readTokenRecordByValue(call.state, presented);
   return token !== undefined && getTokenNamespace(token) === call.namespace.id ? token : undefined;
 }
 

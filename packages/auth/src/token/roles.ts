@@ -16,7 +16,7 @@ import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
 import { tokenRoleStorageKey, rolePrefix } from './keys.ts';
 import { roleNameLengthMax, rolesListedMax } from './limits.ts';
-import type { TokenEngineHost } from './token-host.ts';
+import type { TokenEngineRuntime } from './token-runtime.ts';
 import { toSortedNames } from '../roles/sorted-names.ts';
 
 const route = createBuiltInRouteFactory<TokenFact>();
@@ -145,7 +145,7 @@ function formatRole(role: TokenRole): JsonObject {
 }
 
 /** Returns the routes that manage token roles and create tokens from them. */
-export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
+export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFact>[] {
   return [
     route({
       operation: 'write',
@@ -199,7 +199,7 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
         if (role === undefined) throw new LockstepError('invalid-input', `unknown role ${input.role_name}`);
         const suffix = role.pathSuffix === '' ? '' : `/${role.pathSuffix}`;
         const as = { isOrphan: false, path: `auth/token/create/${role.name}${suffix}`, role };
-        return createToken(call, input, { mode: as, host });
+        return createToken(call, input, { mode: as, runtime });
       },
     }),
   ];

@@ -8,7 +8,7 @@ import { readClusterFileNodes, readNodeConfigFromClusterFile, readSettingsForHos
 
 /** Reads a node configuration in JSON or YAML, without validating its settings. Throws a local `CliError`. */
 export async function readNodeConfigFile(file: string): Promise<JsonObject> {
-  const { readConfigFile } = await import('@lockstep/server/node/config-file');
+  const { readConfigFile } = await import('@lockstep/server/node/config/config-file');
   try {
     const config = readConfigFile(file);
     if (isJsonObject(config)) return config;
@@ -56,7 +56,7 @@ export async function readLocalFiles(
 
 /** Returns the settings that configure the seals, from a node configuration or a cluster file. */
 export async function readSealSettings(file: string): Promise<JsonObject> {
-  const { isClusterFile } = await import('@lockstep/server/node/config-file');
+  const { isClusterFile } = await import('@lockstep/server/node/config/config-file');
   const settings = isClusterFile(file) ? readSettingsForHost(file, hostname()) : await readNodeConfigFile(file);
   return Object.fromEntries(
     Object.entries(settings).filter(([key]) => ['dev', 'seal', 'pkcs11_environment'].includes(key)),

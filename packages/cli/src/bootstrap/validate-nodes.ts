@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { listConfigProblems } from '@lockstep/server/node/config-problems';
+import { listConfigProblems } from '@lockstep/server/node/config/config-problems';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import { getObjectField } from '@lockstep/contract/json';
 import { parseStrictYaml, parseYamlFile } from '../declarative/strict-yaml.ts';

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { StartConfig } from '@lockstep/server/node/config';
+import type { StartConfig } from '@lockstep/server/node/config/config';
 import { type Command, Option } from 'commander';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { command } from '../command.ts';
@@ -58,8 +58,8 @@ export async function connectToLocalNode(
   options: LocalNodeOptions,
   terminal: Terminal,
 ): Promise<{ readonly api: ApiClient; readonly config: StartConfig['config'] }> {
-  const { readStartConfig } = await import('@lockstep/server/node/config');
-  const { formatLocalUrl } = await import('@lockstep/server/node/listener-config');
+  const { readStartConfig } = await import('@lockstep/server/node/config/config');
+  const { formatLocalUrl } = await import('@lockstep/server/node/config/listener-config');
   const { config } = readStartConfig(options.config ?? loadConfigSource(options));
   const address = options.address ?? formatLocalUrl(config.http);
   const settings = resolveClientSettings(

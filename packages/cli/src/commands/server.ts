@@ -8,7 +8,7 @@ import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { buildValidateCommand } from '../bootstrap/validate-command.ts';
 import { formatJson } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
-import type { ConfigSource } from '@lockstep/server/node/config';
+import type { ConfigSource } from '@lockstep/server/node/config/config';
 
 interface ServerOptions {
   readonly config?: string;
@@ -65,7 +65,7 @@ export function buildConfigCommand(terminal: Terminal): Command {
   const schema = command('schema', 'print a JSON Schema for node configurations, for editors', [
     'lockstep config schema > node.schema.json',
   ]).action(async () => {
-    const { buildConfigJsonSchema } = await import('@lockstep/server/node/config-schema');
+    const { buildConfigJsonSchema } = await import('@lockstep/server/node/config/config-schema');
     terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
   });
   return command('config', 'check node configurations and cluster files', [])

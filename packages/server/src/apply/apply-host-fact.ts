@@ -64,20 +64,20 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
   }
 }
 
-function completeJob(host: WritableState, job: JobCompleted): undefined {
+function completeJob(internal: WritableState, job: JobCompleted): undefined {
   // Unschedule the completed job, unless it was rescheduled to another time while it ran.
-  if (getJobRunTime(host, job) === job.atMs) setJobRunTime(host, job, undefined);
-  host.delete(jobRetryStorageKey(job));
+  if (getJobRunTime(internal, job) === job.atMs) setJobRunTime(internal, job, undefined);
+  internal.delete(jobRetryStorageKey(job));
   if (parseStandbyCheckKey(job.key) !== undefined)
-    setMountCondition(host, { mount: job.mount, path: job.key }, undefined);
+    setMountCondition(internal, { mount: job.mount, path: job.key }, undefined);
 }
 
 /** The transaction expects the timer to be unchanged (`JobRecorder`), so the deferral replaces no newer time. */
-function deferJob(host: WritableState, job: JobDeferred): undefined {
+function deferJob(internal: WritableState, job: JobDeferred): undefined {
   // The job was completed or canceled in the meantime.
-  if (getJobRunTime(host, job) === undefined) return;
-  setJobRunTime(host, job, job.atMs);
-  host.put(jobRetryStorageKey(job), jobDeferredCodec.encode(job));
+  if (getJobRunTime(internal, job) === undefined) return;
+  setJobRunTime(internal, job, job.atMs);
+  internal.put(jobRetryStorageKey(job), jobDeferredCodec.encode(job));
   const condition = parseStandbyCheckKey(job.key);
-  if (condition !== undefined) setMountCondition(host, { mount: job.mount, path: job.key }, condition);
+  if (condition !== undefined) setMountCondition(internal, { mount: job.mount, path: job.key }, condition);
 }

@@ -118,8 +118,8 @@ function getStateForFact(writer: LogEntryWriteBuffer, { mount, factVersion }: Fa
     wake: (key, atMs) => {
       state.wake(key, atMs);
       if (atMs !== undefined) return;
-      const [host, retryKey] = [writer.mount(internalMountId), jobRetryStorageKey({ mount, key })];
-      if (host.get(retryKey) !== undefined) host.delete(retryKey);
+      const [internal, retryKey] = [writer.mount(internalMountId), jobRetryStorageKey({ mount, key })];
+      if (internal.get(retryKey) !== undefined) internal.delete(retryKey);
     },
   };
 }

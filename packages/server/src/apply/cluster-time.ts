@@ -31,20 +31,20 @@ export const timerSearchStorageKey = 'time-timer-search';
 const parseCheckpoint = memoizeParser((bytes) => timeCheckpointCodec.decode(bytes));
 
 /** Returns the state's rewinds and the current offset. A restore sets an offset that is at least the snapshot's. */
-export function readTimeRewinds(host: State, restored: { readonly timeOffsetMs: number } | undefined): TimeRewinds {
-  const record = readStoredRewinds(host);
+export function readTimeRewinds(internal: State, restored: { readonly timeOffsetMs: number } | undefined): TimeRewinds {
+  const record = readStoredRewinds(internal);
   const offsetMs = restored?.timeOffsetMs ?? 0;
   return offsetMs > record.offsetMs ? { ...record, offsetMs } : record;
 }
 
-export function readTimeCheckpoint(host: State): TimeCheckpoint | undefined {
-  const stored = host.get(checkpointStorageKey);
+export function readTimeCheckpoint(internal: State): TimeCheckpoint | undefined {
+  const stored = internal.get(checkpointStorageKey);
   return stored === undefined ? undefined : parseCheckpoint(stored);
 }
 
 /** Returns the gaps that do not count as elapsed at `nowMs`, including one that the leader has not recorded yet. */
-export function listTimeGaps(host: State, nowMs: number): readonly TimeGap[] {
-  const { atMs = nowMs, gaps = [] } = readTimeCheckpoint(host) ?? {};
+export function listTimeGaps(internal: State, nowMs: number): readonly TimeGap[] {
+  const { atMs = nowMs, gaps = [] } = readTimeCheckpoint(internal) ?? {};
   const elapsedMs = Math.max(0, nowMs - atMs);
   if (elapsedMs <= ignoredTimeGapMsMax)
     return gaps.map((gap) => ({ ...gap, waitMs: gap.waitMs - elapsedMs })).filter(({ waitMs }) => waitMs > 0);
@@ -61,20 +61,21 @@ export function applyTimeFact(
   fact: Extract<HostFact, { readonly type: 'timeCheckpointed' | 'timeRewound' | 'calendarTimersWoken' }>,
   at: EntryTime,
 ): undefined {
-  const host = writer.mount(internalMountId);
+  const internal = writer.mount(internalMountId);
   switch (fact.type) {
     case 'timeCheckpointed':
-      host.put(
+      internal.put(
         checkpointStorageKey,
-        timeCheckpointCodec.encode({ atMs: at.timeMs, gaps: listTimeGaps(host, at.timeMs) }),
+        timeCheckpointCodec.encode({ atMs: at.timeMs, gaps: listTimeGaps(internal, at.timeMs) }),
       );
       return undefined;
     case 'timeRewound':
       return rewind(writer, fact.byMs, at);
     case 'calendarTimersWoken':
-      for (const job of fact.jobs) if (getJobRunTime(host, job) !== undefined) setJobRunTime(host, job, at.timeMs);
-      if (fact.next === '') host.delete(timerSearchStorageKey);
-      else host.put(timerSearchStorageKey, Buffer.from(fact.next));
+      for (const job of fact.jobs)
+        if (getJobRunTime(internal, job) !== undefined) setJobRunTime(internal, job, at.timeMs);
+      if (fact.next === '') internal.delete(timerSearchStorageKey);
+      else internal.put(timerSearchStorageKey, Buffer.from(fact.next));
       return undefined;
     default:
       return fact satisfies never;
@@ -82,16 +83,16 @@ export function applyTimeFact(
 }
 
 function rewind(writer: LogEntryWriteBuffer, byMs: number, { timeMs: fromMs, timeOffsetMs }: EntryTime): undefined {
-  const host = writer.mount(internalMountId);
+  const internal = writer.mount(internalMountId);
   const toMs = fromMs - byMs;
-  const total = encodeCounter(readTotalRewoundMs(host) + byMs);
+  const total = encodeCounter(readTotalRewoundMs(internal) + byMs);
   for (const mount of [internalMountId, clusterMounts.token]) writer.mount(mount).put(totalRewoundStorageKey, total);
   const version = writer.version(internalMountId, totalRewoundStorageKey);
-  const rewinds = [...readTimeRewinds(host, undefined).rewinds, { version, fromMs, toMs }];
-  host.put(rewindsStorageKey, timeRewindsCodec.encode({ offsetMs: timeOffsetMs + byMs, rewinds }));
-  const gaps = shortenGaps(listTimeGaps(host, fromMs), byMs);
-  host.put(checkpointStorageKey, timeCheckpointCodec.encode({ atMs: toMs, gaps }));
-  host.put(timerSearchStorageKey, Buffer.from(jobRunTimeStoragePrefix));
+  const rewinds = [...readTimeRewinds(internal, undefined).rewinds, { version, fromMs, toMs }];
+  internal.put(rewindsStorageKey, timeRewindsCodec.encode({ offsetMs: timeOffsetMs + byMs, rewinds }));
+  const gaps = shortenGaps(listTimeGaps(internal, fromMs), byMs);
+  internal.put(checkpointStorageKey, timeCheckpointCodec.encode({ atMs: toMs, gaps }));
+  internal.put(timerSearchStorageKey, Buffer.from(jobRunTimeStoragePrefix));
 }
 
 /** Removes `byMs` from the oldest gaps. It is unknown which gap was the error, and the newest ones wait longest. */

@@ -12,11 +12,11 @@ export const externalCallsAllowedStorageKey = 'outside-calls';
  * could otherwise revoke credentials that are still in use.
  */
 export function areExternalCallsAllowed(
-  host: Pick<ReadableState, 'get'>,
+  internal: Pick<ReadableState, 'get'>,
   options: { readonly rollbackIndex: number; readonly clusterId: string },
 ): boolean {
   if (options.rollbackIndex === 0) return true;
-  const allowed = host.get(externalCallsAllowedStorageKey);
+  const allowed = internal.get(externalCallsAllowedStorageKey);
   return allowed !== undefined && Buffer.from(allowed).toString() === `${options.clusterId}/${options.rollbackIndex}`;
 }
 
@@ -29,22 +29,22 @@ interface ExternalCallPermit {
  * Returns whether the cluster may issue, renew and revoke credentials on request, and deliver webhooks. None of these
  * depends on a lost write, so the promotion of a standby region does not pause them.
  */
-export function areRequestedCallsAllowed(host: ExternalCallPermit): boolean {
-  return host.areExternalCallsAllowed() || host.rollback.isPromotion;
+export function areRequestedCallsAllowed(runtime: ExternalCallPermit): boolean {
+  return runtime.areExternalCallsAllowed() || runtime.rollback.isPromotion;
 }
 
 /**
  * Returns the time of a promotion that awaits `lockstep lease resume`, or 0. Tokens and leases from before that time
  * may have lost a renewal, so their expiry must remove nothing.
  */
-export function getPausedPromotionMs(host: ExternalCallPermit): number {
-  return host.rollback.isPromotion && !host.areExternalCallsAllowed() ? host.rollback.timeMs : 0;
+export function getPausedPromotionMs(runtime: ExternalCallPermit): number {
+  return runtime.rollback.isPromotion && !runtime.areExternalCallsAllowed() ? runtime.rollback.timeMs : 0;
 }
 
 /** Returns whether the leader may end a lease that has expired or is marked for revocation. */
-export function mayEndLease(host: ExternalCallPermit, { isRevoking, issuedMs, renewedMs }: Lease): boolean {
-  if (!areRequestedCallsAllowed(host)) return false;
-  return isRevoking || Math.max(issuedMs, renewedMs) >= getPausedPromotionMs(host);
+export function mayEndLease(runtime: ExternalCallPermit, { isRevoking, issuedMs, renewedMs }: Lease): boolean {
+  if (!areRequestedCallsAllowed(runtime)) return false;
+  return isRevoking || Math.max(issuedMs, renewedMs) >= getPausedPromotionMs(runtime);
 }
 
 export function createExternalCallsPausedError(): LockstepError {

@@ -71,16 +71,16 @@ export function writeIdempotencyRecord(
   timeMs: TimeMs,
 ): boolean {
   if (writer.version(internalMountId, record.key) !== record.supersedesVersion) return false;
-  const host = writer.mount(internalMountId);
-  const atMs = timeMs + readTotalRewoundMs(host);
+  const internal = writer.mount(internalMountId);
+  const atMs = timeMs + readTotalRewoundMs(internal);
   const value = idempotencyRecordCodec.encode({
     atMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: record.reply,
     isFromResult: record.isFromResult,
   });
-  host.put(record.key, value);
-  host.put(idempotencyExpiryStorageKey(atMs + idempotencyTtlMs, record.key), new Uint8Array(0));
+  internal.put(record.key, value);
+  internal.put(idempotencyExpiryStorageKey(atMs + idempotencyTtlMs, record.key), new Uint8Array(0));
   return true;
 }
 
@@ -108,12 +108,12 @@ export async function listExpiredIdempotencyKeys(
  * request has replaced it.
  */
 export function deleteIdempotencyRecord(writer: LogEntryWriteBuffer, key: string): void {
-  const host = writer.mount(internalMountId);
-  host.delete(key);
+  const internal = writer.mount(internalMountId);
+  internal.delete(key);
   const recordKey = key.slice(expiryHeadLength);
-  const stored = host.get(recordKey);
+  const stored = internal.get(recordKey);
   if (stored !== undefined && idempotencyRecordCodec.decode(stored).atMs + idempotencyTtlMs <= parseExpiryTime(key))
-    host.delete(recordKey);
+    internal.delete(recordKey);
 }
 
 function parseExpiryTime(key: string): number {

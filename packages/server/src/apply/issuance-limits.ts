@@ -33,38 +33,38 @@ const limitStorageKey = (group: string): string => `${limitStoragePrefix}${group
 export const issuanceCountStorageKey = (group: string): string => `issuance-count/${group}`;
 
 /** Returns the group's limit, or undefined if it has none or the limit has lapsed. */
-export function readIssuanceLimit(host: ReadableState, group: string, nowMs: number): IssuanceLimitSet | undefined {
-  const stored = host.get(limitStorageKey(group));
+export function readIssuanceLimit(internal: ReadableState, group: string, nowMs: number): IssuanceLimitSet | undefined {
+  const stored = internal.get(limitStorageKey(group));
   if (stored === undefined) return undefined;
   const limit = issuanceLimitSetCodec.decode(stored);
-  const untilMs = limit.untilMs - readTotalRewoundMs(host);
+  const untilMs = limit.untilMs - readTotalRewoundMs(internal);
   return nowMs < untilMs ? { ...limit, untilMs } : undefined;
 }
 
 /** Lists the limits that are in force, among the first `limit` stored ones. */
 export async function listIssuanceLimits(
-  host: ReadableState,
+  internal: ReadableState,
   nowMs: number,
   limit: number,
 ): Promise<readonly IssuanceLimitSet[]> {
-  const keys = await host.keys({ prefix: limitStoragePrefix, limit });
-  return keys.flatMap((key) => readIssuanceLimit(host, key.slice(limitStoragePrefix.length), nowMs) ?? []);
+  const keys = await internal.keys({ prefix: limitStoragePrefix, limit });
+  return keys.flatMap((key) => readIssuanceLimit(internal, key.slice(limitStoragePrefix.length), nowMs) ?? []);
 }
 
 /** Replaces a group's limit and resets its count. A limit with `untilMs` 0 is removed. */
-export function applyIssuanceLimit(host: WritableState, limit: IssuanceLimitSet): undefined {
-  host.delete(issuanceCountStorageKey(limit.group));
-  if (limit.untilMs === 0) host.delete(limitStorageKey(limit.group));
+export function applyIssuanceLimit(internal: WritableState, limit: IssuanceLimitSet): undefined {
+  internal.delete(issuanceCountStorageKey(limit.group));
+  if (limit.untilMs === 0) internal.delete(limitStorageKey(limit.group));
   else
-    host.put(
+    internal.put(
       limitStorageKey(limit.group),
-      issuanceLimitSetCodec.encode({ ...limit, untilMs: limit.untilMs + readTotalRewoundMs(host) }),
+      issuanceLimitSetCodec.encode({ ...limit, untilMs: limit.untilMs + readTotalRewoundMs(internal) }),
     );
 }
 
 /** Counts one credential against a group's limit, unless the limit was removed meanwhile. */
-export function applyIssuanceCount(host: WritableState, group: string): undefined {
-  if (host.get(limitStorageKey(group)) === undefined) return;
+export function applyIssuanceCount(internal: WritableState, group: string): undefined {
+  if (internal.get(limitStorageKey(group)) === undefined) return;
   const key = issuanceCountStorageKey(group);
-  host.put(key, encodeCounter(readCounter(host.get(key)) + 1));
+  internal.put(key, encodeCounter(readCounter(internal.get(key)) + 1));
 }

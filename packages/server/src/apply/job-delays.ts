@@ -6,11 +6,11 @@ import { type JobDeferred, jobDeferredCodec } from './facts.generated.ts';
 
 /** Returns the record of a job's last deferral, unless the job has since been completed, canceled or rescheduled. */
 export function findDeferral(
-  host: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  internal: Pick<ReadableState, 'get' | 'rewoundMs'>,
   job: ScheduledJobId,
 ): JobDeferred | undefined {
-  const deferral = readTimedRecord(host, jobRetryStorageKey(job), jobDeferredCodec.decode, ['atMs']);
-  return deferral?.atMs === getJobRunTime(host, job) ? deferral : undefined;
+  const deferral = readTimedRecord(internal, jobRetryStorageKey(job), jobDeferredCodec.decode, ['atMs']);
+  return deferral?.atMs === getJobRunTime(internal, job) ? deferral : undefined;
 }
 
 const standbyConditions = ['awaiting-standby', 'ca-not-replicated'] as const;

@@ -19,10 +19,10 @@ const parseLastRecovery = memoizeParser((bytes) => lastRecoveryCodec.decode(byte
  * later.
  */
 export function readLastRestoreOrRecovery(
-  host: Pick<ReadableState, 'get'>,
+  internal: Pick<ReadableState, 'get'>,
   restored: LastRestore = noRestore,
 ): StateRollback {
-  const stored = host.get(lastRecoveryKey);
+  const stored = internal.get(lastRecoveryKey);
   const recovery = stored === undefined ? undefined : parseLastRecovery(stored);
   // Ignore a forced recovery that is older than the last snapshot restore. Its record came from the snapshot, so its
   // log index may belong to another cluster.
@@ -35,13 +35,13 @@ export function readLastRestoreOrRecovery(
 
 /** Stores the log index and time of a forced recovery, which `readLastRestoreOrRecovery` then returns. */
 export function writeLastRecovery(
-  host: Pick<WritableState, 'get' | 'put'>,
+  internal: Pick<WritableState, 'get' | 'put'>,
   { index, timeMs, epochId, region }: Pick<StateRollback, 'index' | 'timeMs'> & Pick<Recovery, 'epochId' | 'region'>,
   { index: restoredIndex, timeMs: restoredMs }: LastRestore = noRestore,
 ): void {
-  const stored = host.get(lastRecoveryKey);
+  const stored = internal.get(lastRecoveryKey);
   const earlier = stored === undefined ? [] : parseLastRecovery(stored).epochs;
   const epochs = epochId === '' ? earlier : [...earlier, { id: epochId, firstIndex: index }].slice(-retainedEpochsMax);
   const record = { index, timeMs, restoredIndex, restoredMs, isPromotion: region !== '', epochs };
-  host.put(lastRecoveryKey, lastRecoveryCodec.encode(record));
+  internal.put(lastRecoveryKey, lastRecoveryCodec.encode(record));
 }

@@ -14,7 +14,7 @@ import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-syste
 import { namespaceEngine } from '@lockstep/engine-system/namespaces/engine';
 import { pluginEngines } from './plugins/engine.ts';
 import { serviceEngine } from './services/engine.ts';
-import { usesEngine } from './uses/engine.ts';
+import { usesEngine } from './inventory/engine.ts';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuildError } from './outdated-build.ts';

@@ -8,7 +8,7 @@ import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, type HttpListenerOptions, startHttpListener } from '../listeners/http/http-server.ts';
 import type { PortSharing } from '../listeners/port-sharing.ts';
 import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
-import type { ListenerConfig, NodeConfig } from './config.ts';
+import type { ListenerConfig, NodeConfig } from './config/config.ts';
 import { streamedUploadPaths } from './node-routes.ts';
 import type { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 

@@ -49,7 +49,7 @@ export async function authorizeNodeRequest(
 
 /** Checks the token's policies, and consumes one use of a limited-use token. */
 async function authorizeToken(
-  { host, sealController }: NodeContext,
+  { runtime, sealController }: NodeContext,
   request: MaybeScopedRequest,
   { route }: Match,
 ): Promise<TimeMs> {
@@ -57,15 +57,15 @@ async function authorizeToken(
   if (request.token === undefined)
     throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
   const deadline = getRequestDeadline(request, performance.now());
-  const now = await host.confirmRead(deadline);
+  const now = await runtime.confirmRead(deadline);
   const { scope = rootScope } = request;
-  const caller = authenticateRequest(host, request, scope, now);
-  requireAvailableScope(host, scope);
+  const caller = authenticateRequest(runtime, request, scope, now);
+  requireAvailableScope(runtime, scope);
   const capability = route.operation === 'write' ? 'update' : route.operation;
-  const target = canonicalizeNodeRequestTarget(host, request);
+  const target = canonicalizeNodeRequestTarget(runtime, request);
   try {
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
-    requireAllowedByPolicy(host, request, {
+    requireAllowedByPolicy(runtime, request, {
       acl: caller.acl,
       now,
       anyOf: [capability],
@@ -74,13 +74,21 @@ async function authorizeToken(
       canWrap: false,
     });
   } catch (error) {
-    throw await consumeTokenUseOnFailure(host, request, { now, deadline }, error);
+    throw await consumeTokenUseOnFailure(runtime, request, { now, deadline }, error);
   }
-  await host.audit.beginLocal(request);
-  await consumeTokenUse(host, caller.token, deadline);
+  await runtime.audit.beginLocal(request);
+  await consumeTokenUse(runtime, caller.token, deadline);
   // The use precedes the handler, which may stream for days or seal the node.
   const address = request.remoteAddress;
-  host.uses.record({ token: caller.token, scope, target, capability, nowMs: now, address, usedSudo: needsSudo(route) });
+  runtime.uses.record({
+    token: caller.token,
+    scope,
+    target,
+    capability,
+    nowMs: now,
+    address,
+    usedSudo: needsSudo(route),
+  });
   return now;
 }
 
@@ -95,7 +103,7 @@ async function authorizeGenerateRoot(
   request: MaybeScopedRequest,
   match: Match,
 ): Promise<TimeMs | undefined> {
-  const { config, host, sealController } = node;
+  const { config, runtime, sealController } = node;
   const needsToken = config[request.transport].allowsUnauthenticatedGenerateRoot !== true;
   // A cancellation with a token can end any attempt, so that token is checked on every listener.
   if (request.token !== undefined && (needsToken || request.operation === 'delete'))
@@ -110,20 +118,20 @@ async function authorizeGenerateRoot(
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   if (request.operation === 'read') return undefined;
   const milliRate = generateRootRequestsPerMinute * 1_000;
-  host.rateLimits.count({ name: '', milliRate, intervalSeconds: 60, blockSeconds: 0 }, request);
-  await host.audit.beginLocal(request);
+  runtime.rateLimits.count({ name: '', milliRate, intervalSeconds: 60, blockSeconds: 0 }, request);
+  await runtime.audit.beginLocal(request);
   return undefined;
 }
 
 async function authorizeProofFile(
-  { config, host, sealController }: NodeContext,
+  { config, runtime, sealController }: NodeContext,
   request: ApiRequest,
   access: 'break-glass' | 'data-directory',
 ): Promise<TimeMs | undefined> {
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   await consumeBreakGlassProof(config.dataDirectory, parseFields(breakGlassFields, request.data).values.key);
   const now =
-    access === 'break-glass' ? await host.confirmRead(getRequestDeadline(request, performance.now())) : undefined;
-  await host.audit.beginLocal(request);
+    access === 'break-glass' ? await runtime.confirmRead(getRequestDeadline(request, performance.now())) : undefined;
+  await runtime.audit.beginLocal(request);
   return now;
 }

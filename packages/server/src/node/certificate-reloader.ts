@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { certificateFilePollIntervalMs } from '../listeners/limits.ts';
 import type { Logger } from '../telemetry/log.ts';
 import type { ListenerCertificateStatus } from '../telemetry/metrics/certificate-gauges.ts';
-import type { DynamicMembershipConfig, ListenerTls } from './config.ts';
+import type { DynamicMembershipConfig, ListenerTls } from './config/config.ts';
 import { findCertificateProblem, findValidityProblem, getValidityPeriod } from './listener-certificate.ts';
 
 interface CertificateReloaderOptions {

@@ -35,7 +35,14 @@ export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposab
   return check;
 }
 
-async function renewIfDue({ config, sealController, stateCorruption, host, log, wallMs }: NodeContext): Promise<void> {
+async function renewIfDue({
+  config,
+  sealController,
+  stateCorruption,
+  runtime,
+  log,
+  wallMs,
+}: NodeContext): Promise<void> {
   const store = new NodeIdentityStore(config.dataDirectory);
   if (sealController.isSealed || stateCorruption() !== undefined || store.read() === undefined) return;
   const { certificatePem, authorityPem } = store.readKeys();
@@ -45,7 +52,7 @@ async function renewIfDue({ config, sealController, stateCorruption, host, log, 
   const missing = listHostsNotInCertificate(certificatePem, config.certificateNames ?? []);
   if (missing.length === 0 && !isRenewalDue(current, issuer, nowMs)) return;
   // Sign only with the CA whose certificate is in ca.pem, because that is the CA that clients trust.
-  const ca = [readClusterCa(host.state(clusterMounts.system)), createBootstrapCaReader(config)()].find(
+  const ca = [readClusterCa(runtime.state(clusterMounts.system)), createBootstrapCaReader(config)()].find(
     (candidate) => candidate !== undefined && Buffer.compare(candidate.certificate, issuer.der) === 0,
   );
   // Renew only a certificate that the cluster CA signed. The new certificate copies the old one's key and names, so an

@@ -2,7 +2,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import { listLimitedGroups } from '../features/cleanup/backpressure.ts';
-import { formatFailedNode } from '../features/cluster/member-queries.ts';
+import { formatFailedNode } from '../background/member-queries.ts';
 import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../request/node-route.ts';
 import { rootScope } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
@@ -26,7 +26,7 @@ export const clusterDiagnosticRoutes: readonly NodeRoute<NodeContext>[] = [
 
 async function readDiagnostics(node: NodeContext, { request, authorizedAt }: NodeCall<'token'>): Promise<Reply> {
   requireNodeCanServeReads(node);
-  const backpressure = await listLimitedGroups(node.host, authorizedAt);
+  const backpressure = await listLimitedGroups(node.runtime, authorizedAt);
   const { members, reports } = node.consensus.status();
   const [outcomes, survey] = await Promise.all([
     node.diagnostics.status(members, () => ({}), request.signal),
@@ -68,7 +68,7 @@ async function readBundle(node: NodeContext, wanted: string, { request }: NodeCa
 async function readLoginFailures(node: NodeContext, asksAllNodes: boolean, { request }: NodeCall): Promise<Reply> {
   const { id: namespace, ancestors } = request.scope ?? rootScope;
   const { name } = node.config.node;
-  if (!asksAllNodes) return { data: { node: name, failures: node.host.loginFailures.listRecent(namespace) } };
+  if (!asksAllNodes) return { data: { node: name, failures: node.runtime.loginFailures.listRecent(namespace) } };
   const { members } = node.consensus.status();
   // Use the queue of the top-level namespace, so that a tenant gains no turns by creating child namespaces.
   const [, tenant = namespace] = ancestors;

@@ -14,7 +14,7 @@ import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry
 import { buildVersionHistoryFacts } from '../apply/leader-version.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
-import { toUsesFactRecord } from '../apply/uses/engine.ts';
+import { toUsesFactRecord } from '../apply/inventory/engine.ts';
 import { hostFacts } from '../apply/facts.generated.ts';
 
 export interface ClusterInitialization {

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { UseSweeper } from '../features/access/uses/use-sweeper.ts';
+import { UseSweeper } from '../features/inventory/uses/use-sweeper.ts';
 import { ExpiryBackpressure } from '../features/cleanup/backpressure.ts';
 import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
 import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
@@ -13,39 +13,39 @@ import { ContainmentScanner } from '../features/containment/scanner.ts';
 
 /** Starts the leader's background work: removing expired records, and running scheduled jobs and plugins. */
 export function startLeaderJobs(
-  options: Pick<NodeContext, 'sealController' | 'consensus' | 'log' | 'host' | 'flushMembers'> & {
+  options: Pick<NodeContext, 'sealController' | 'consensus' | 'log' | 'runtime' | 'flushMembers'> & {
     readonly opened: AsyncDisposableStack;
   },
 ): {
   readonly sweeper: ExpirySweeper;
   readonly due: ScheduledJobWorker;
 } {
-  const { host, log, opened } = options;
-  const { jobFailures } = host;
+  const { runtime, log, opened } = options;
+  const { jobFailures } = runtime;
   jobFailures.logTo(log);
   const cursor = newSweepCursor();
   const isDue = (): boolean => !options.sealController.isSealed && options.consensus.status().raft.role === 'leader';
-  const backpressure = new ExpiryBackpressure(host, log.named('storage'));
+  const backpressure = new ExpiryBackpressure(runtime, log.named('storage'));
   const onRemoved = backpressure.removals.recordRemoval;
   const updates = setInterval(() => {
     backpressure.updateLimits().catch((error: unknown) => log.error('sweep-failed', toErrorLogFields(error)));
     try {
-      host.features.plugins.reconcile();
+      runtime.features.plugins.reconcile();
     } catch (error) {
       if (!(error instanceof LockstepError)) log.error('plugin-fault', toErrorLogFields(error));
     }
   }, 1_000);
-  opened.defer(() => host.features.plugins.close());
+  opened.defer(() => runtime.features.plugins.close());
   opened.defer(() => clearInterval(updates));
-  const uses = new UseSweeper(host);
+  const uses = new UseSweeper(runtime);
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
       const timers =
-        (await jobFailures.attempt('the time checkpoint', () => maintainClusterTime(host, log, deadline))) ?? 0;
-      const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
+        (await jobFailures.attempt('the time checkpoint', () => maintainClusterTime(runtime, log, deadline))) ?? 0;
+      const swept = await sweepExpiredRecords(runtime, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
-      await uses.sweep(host.estimateNowMs(0), deadline);
+      await uses.sweep(runtime.estimateNowMs(0), deadline);
       return timers === 0 ? swept : { keys: swept.keys + timers, isMore: true };
     },
     onStall: (error) => log.warn('sweep-failed', toErrorLogFields(error)),
@@ -54,7 +54,7 @@ export function startLeaderJobs(
   opened.defer(() => sweeper.close());
   const isFencingRuledOut = createFencingWait(options.consensus, () => performance.now());
   const due = new ScheduledJobWorker({
-    host,
+    runtime,
     log,
     onRemoved,
     shouldRun: () => isDue() && isFencingRuledOut(),
@@ -67,12 +67,12 @@ export function startLeaderJobs(
 
 /** A scan can take minutes, so it does not share the timer of the other sweeps. */
 function startContainmentScans(
-  { host, log, opened, flushMembers }: Parameters<typeof startLeaderJobs>[0],
+  { runtime, log, opened, flushMembers }: Parameters<typeof startLeaderJobs>[0],
   shouldRun: () => boolean,
 ): void {
   const stopping = new AbortController();
-  const scanner = new ContainmentScanner({ host, flushMembers, signal: stopping.signal });
-  const retirements = new RetirementScanner(host, stopping.signal);
+  const scanner = new ContainmentScanner({ runtime, flushMembers, signal: stopping.signal });
+  const retirements = new RetirementScanner(runtime, stopping.signal);
   // Each has its own timer, so that a containment never waits for a scan of retirements.
   const timers = [() => scanner.run(), () => retirements.run().then(() => false)].map(
     (run) =>

@@ -37,7 +37,7 @@ export async function startListeners(
   const shedder = createLoadShedder(node);
   const hooks: ApiListenerHooks = {
     handle: (request) => shedder.run(request, handle),
-    scheduler: node.host.scheduler,
+    scheduler: node.runtime.scheduler,
     onConnectionsShed: (count) => node.metrics.recordShedConnections(count),
     onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
-import type { ListenerTls } from './config.ts';
+import type { ListenerTls } from './config/config.ts';
 
 /** The OIDs of `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
 const serverUsages: ReadonlySet<string> = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);

@@ -46,7 +46,7 @@ function streamLog(
   if (request.transport !== 'http') throw new LockstepError('unsupported-operation', 'sys/monitor requires HTTP');
   if (node.monitors.size >= logMonitorsMax)
     throw new LockstepError('rate-limited', `this node has reached its limit of ${logMonitorsMax} monitors`);
-  const authorizer = new SubscriptionAuthorizer(node.host, request);
+  const authorizer = new SubscriptionAuthorizer(node.runtime, request);
   const authorize = (): void => {
     requireNodeCanServeReads(node);
     const elapsedMs = Math.floor(performance.now() - confirmed.localMs);
@@ -70,7 +70,7 @@ function streamLog(
     while (!monitor.hasEnded) {
       // Confirm with a quorum that the state is current, so that a revoked token is noticed. The log stream survives
       // failed confirmations for up to `logMonitorQuorumLossTimeoutMs`.
-      const clusterMs = await node.host
+      const clusterMs = await node.runtime
         .confirmRead(performance.now() + logMonitorTokenRecheckIntervalMs)
         .catch(() => undefined);
       if (clusterMs !== undefined) confirmed = { clusterMs, localMs: performance.now() };

@@ -5,7 +5,7 @@ import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { pkcs11Seal } from '@lockstep/seal/seals';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import type { MemberQueries } from '../features/cluster/member-queries.ts';
+import type { MemberQueries } from '../background/member-queries.ts';
 import { createCachedSealTest } from '../features/seals/region-seals.ts';
 import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
 import { memberDiagnosticsTimeoutMs } from '../limits.ts';
@@ -44,7 +44,7 @@ export function defineDiagnosticQueries(
       topic: 'login-failures',
       handle: ({ namespace }: { readonly namespace: NamespaceId }) => ({
         kind: 'failures' as const,
-        failures: getNode().host.loginFailures.listRecent(namespace),
+        failures: getNode().runtime.loginFailures.listRecent(namespace),
       }),
     }),
   };
@@ -66,7 +66,7 @@ async function readStatus(
       expires: new Date(expiresMs).toISOString(),
       reload_error: reloadError,
     })),
-    failing_jobs: node.host.jobFailures.list(),
+    failing_jobs: node.runtime.jobFailures.list(),
     seconds_since_shedding: node.metrics.secondsSinceShedding ?? null,
     last_snapshot: (await readLastSnapshotSave(node.config.dataDirectory)) ?? null,
     // Read last, because it has the node's time.
@@ -102,7 +102,7 @@ async function readOwnRoute(node: NodeContext, path: string): Promise<Json> {
 
 /** Lists the devices like `sys/audit`, but without their options, which may be sensitive. */
 function listAuditDevices(node: NodeContext): JsonObject {
-  const enabled = canServeReads(node) ? readAuditDevices(node.host.state(rootNamespaceMounts.audit)) : [];
+  const enabled = canServeReads(node) ? readAuditDevices(node.runtime.state(rootNamespaceMounts.audit)) : [];
   return Object.fromEntries([
     ...node.config.audit.map(({ name = 'file', type }) => [`${name}/`, { type, local: false }]),
     ...enabled.map(({ name, kind, isLocal }) => [`${name}/`, { type: kind, local: isLocal }]),

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { parseConfig } from '../config-reader.ts';
 import { createLogger, type RootLogger, toErrorLogFields } from '../telemetry/log.ts';
 import { type LogConfig, logLevelSchema } from '../telemetry/log-config.ts';
-import type { ConfigSource, StartConfig } from './config.ts';
-import { readConfigFile } from './config-file.ts';
+import type { ConfigSource, StartConfig } from './config/config.ts';
+import { readConfigFile } from './config/config-file.ts';
 
 /** Creates the logger of a node process, which writes to standard error. */
 export function createNodeLogger(start: StartConfig, overrides: LogConfig, wallMs: () => number): RootLogger {

@@ -55,10 +55,10 @@ export function createRequestHandler(
 /** Creates the main thread's load shedder. It also queues the requests that workers relay. */
 export function createLoadShedder(node: NodeContext): LoadShedder {
   return new LoadShedder({
-    scheduler: node.host.scheduler,
+    scheduler: node.runtime.scheduler,
     classify: (request) =>
       classifyRequest(
-        canServeReads(node) ? node.host : undefined,
+        canServeReads(node) ? node.runtime : undefined,
         request,
         node.wallMs(),
         matchNodeRoute(request)?.route,
@@ -91,13 +91,13 @@ export function createCompletionRecorder(node: NodeContext): (request: Completed
  * separately.
  */
 export function createTokenChecker(node: NodeContext): TokenChecker {
-  const { host } = node;
+  const { runtime } = node;
   return {
     isAlive: (token) => {
       try {
         requireNodeCanServeReads(node);
-        const nowMs = host.estimateNowMs(node.wallMs());
-        return authenticatesConnection(host, token, nowMs) || host.features.externalTokens.wasValid(token);
+        const nowMs = runtime.estimateNowMs(node.wallMs());
+        return authenticatesConnection(runtime, token, nowMs) || runtime.features.externalTokens.wasValid(token);
       } catch (error) {
         if (error instanceof LockstepError) return false;
         throw error;
@@ -105,9 +105,9 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
     },
     catchUp: async (token, remoteAddress) => {
       requireNodeCanServeReads(node);
-      const now = await host.confirmRead(performance.now() + requestDeadlineMs);
+      const now = await runtime.confirmRead(performance.now() + requestDeadlineMs);
       const signal = AbortSignal.timeout(requestDeadlineMs);
-      await host.features.externalTokens.find({ token, signal, remoteAddress }, now);
+      await runtime.features.externalTokens.find({ token, signal, remoteAddress }, now);
     },
   };
 }
@@ -118,7 +118,7 @@ export function createRejectedRequestHandler(node: NodeContext): RejectedRequest
     const { operation = 'unknown', transport, refusal: rejection } = refused;
     node.metrics.recordRejection({ operation, transport, code: rejection.code });
     if (rejection.subcode === 'overloaded') node.metrics.recordShedRequest();
-    return await auditOrFail(node, refused, rejection, () => node.host.audit.recordListenerRejection(refused));
+    return await auditOrFail(node, refused, rejection, () => node.runtime.audit.recordListenerRejection(refused));
   };
 }
 
@@ -127,7 +127,7 @@ async function auditRejection(
   request: ApiRequest,
   rejection: RejectedRequest['refusal'],
 ): Promise<RejectedRequest['refusal']> {
-  const { audit } = node.host;
+  const { audit } = node.runtime;
   return await auditOrFail(node, request, rejection, () =>
     (audit.getLocalWriter(request) ?? audit.begin(request)).refusal(rejection),
   );
@@ -148,7 +148,7 @@ async function auditOrFail(
     await write();
     return rejection;
   } catch (error) {
-    return node.host.toErrorResponse(error, request);
+    return node.runtime.toErrorResponse(error, request);
   }
 }
 
@@ -166,11 +166,11 @@ async function dispatch(
     if (local !== undefined) return await handleNodeRequest(node, request, local);
     // A node that is installing a forced restore has the new keys but not yet the new state. Wait until it has both.
     if (node.sealController.isSealed && node.sealController.hasKeys)
-      await node.host.confirmRead(getRequestDeadline(request, performance.now()));
+      await node.runtime.confirmRead(getRequestDeadline(request, performance.now()));
     requireNodeCanServeReads(node);
-    return await handleRequest(node.host, request, trace);
+    return await handleRequest(node.runtime, request, trace);
   } catch (error) {
-    return await auditRejection(node, request, node.host.toErrorResponse(error, request));
+    return await auditRejection(node, request, node.runtime.toErrorResponse(error, request));
   }
 }
 
@@ -196,13 +196,13 @@ async function handleNodeRequest(
   let reply = await route.handle(node, values as never, call as never);
   if (route.waitsForStandby === true) reply = await addStandbyWarning(node, reply, deadline);
   const response: ApiResponse = 'kind' in reply ? reply : { kind: 'reply', requestId, reply };
-  await node.host.audit.getLocalWriter(request)?.response(toAuditReply(response));
+  await node.runtime.audit.getLocalWriter(request)?.response(toAuditReply(response));
   return response;
 }
 
-async function addStandbyWarning({ host }: NodeContext, reply: NodeReply, deadline: number): Promise<NodeReply> {
-  if (!('kind' in reply)) return await warnUnlessReplicated(host, reply, deadline);
-  return reply.kind === 'flat' ? { ...reply, body: await warnUnlessReplicated(host, reply.body, deadline) } : reply;
+async function addStandbyWarning({ runtime }: NodeContext, reply: NodeReply, deadline: number): Promise<NodeReply> {
+  if (!('kind' in reply)) return await warnUnlessReplicated(runtime, reply, deadline);
+  return reply.kind === 'flat' ? { ...reply, body: await warnUnlessReplicated(runtime, reply.body, deadline) } : reply;
 }
 
 function toAuditReply(reply: ApiResponse): Reply {

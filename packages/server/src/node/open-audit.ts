@@ -4,19 +4,19 @@ import { dirname } from 'node:path';
 import type { Engine } from '@lockstep/contract/engine';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 import { logTaskFailure, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { RequestAuditor } from '../request/audit/request-auditor.ts';
-import type { Host } from '../request/host.ts';
+import type { Runtime } from '../request/runtime.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
 import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
-import type { MemberQueries } from '../features/cluster/member-queries.ts';
+import type { MemberQueries } from '../background/member-queries.ts';
 import { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
 import { createAuditPathResolver } from '../features/audit/query-route.ts';
@@ -35,11 +35,11 @@ export interface AuditFileStatus {
 export interface AuditSubsystem {
   readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
-  readonly auditRoutes: (host: Host) => Engine;
+  readonly auditRoutes: (runtime: Runtime) => Engine;
   /**
    * Starts periodically writing the latest hash of each audit log to the Raft log, so that truncation can be detected.
    */
-  readonly startHeadPublisher: (host: Host) => void;
+  readonly startHeadPublisher: (runtime: Runtime) => void;
 }
 
 /** Opens the node's configured audit devices. Devices enabled through the API are opened once the state is readable. */
@@ -76,19 +76,19 @@ export async function openAudit(options: {
   return {
     audit,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
-    auditRoutes: (host) =>
+    auditRoutes: (runtime) =>
       createAuditDeviceRoutes({
         configured: config.audit,
         devices,
         fingerprint,
         search,
-        resolvePath: createAuditPathResolver(host),
+        resolvePath: createAuditPathResolver(runtime),
         newId: randomUUID,
       }),
-    startHeadPublisher: (host) => {
+    startHeadPublisher: (runtime) => {
       const publisher = new AuditChainHeadPublisher({
         devices,
-        host,
+        runtime,
         node: consensus.status().id,
         nodeName: config.node.name,
         isReady: () => isReadable() && consensus.status().raft.leader !== 0,

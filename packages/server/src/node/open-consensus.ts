@@ -9,7 +9,7 @@ import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 import type { DataDirectory } from '../disk/data-directory.ts';
 import type { PeerRequestHandlers } from './peer-handlers.ts';
 import { version } from '../version.ts';

@@ -1,6 +1,6 @@
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { getClusterName, type NodeContext, requireNodeCanServeReads } from './node-context.ts';
-import type { Host } from '../request/host.ts';
+import type { Runtime } from '../request/runtime.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { Subscriptions } from '../features/events/subscriptions.ts';
 import { WebhookSender } from '../features/events/webhooks/webhook-sender.ts';
@@ -12,16 +12,16 @@ interface EventDependencies
 }
 
 /** Starts webhook delivery, and returns the node's subscriptions. */
-export function startEventDelivery(host: Host, parts: EventDependencies): Subscriptions {
+export function startEventDelivery(runtime: Runtime, parts: EventDependencies): Subscriptions {
   const { state, consensus, sealController, log } = parts;
   const source = `vault://${getClusterName(parts)}`;
   const isDue = (): boolean => !sealController.isSealed && consensus.status().raft.role === 'leader';
-  const sender = new WebhookSender({ host, source, isDue }, (error) =>
+  const sender = new WebhookSender({ runtime, source, isDue }, (error) =>
     log.error('webhook-fault', toErrorLogFields(error)),
   );
   parts.opened.defer(() => sender.close());
   return new Subscriptions({
-    host,
+    runtime,
     notifier: parts.pendingWrites.events,
     source,
     requireState: () =>

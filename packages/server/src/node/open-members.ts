@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
@@ -27,10 +27,10 @@ export function createBootstrapCaReader(config: NodeConfig): () => ClusterCa | u
 
 /** Returns a function that provides the TLS credentials that the HTTP listener presents to joining nodes. */
 export function createJoinCredentialsSource(node: NodeContext): () => Promise<TlsCredentials | undefined> {
-  const { config, sealController, host, wallMs, log } = node;
+  const { config, sealController, runtime, wallMs, log } = node;
   const folder = new NodeIdentityStore(config.dataDirectory);
   const authority = (): ClusterCa | undefined =>
-    sealController.isSealed ? undefined : readClusterCa(host.state(rootNamespaceMounts.system));
+    sealController.isSealed ? undefined : readClusterCa(runtime.state(rootNamespaceMounts.system));
   const certificate = new JoinCertificate({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
   return async () => {
     const credentials = await certificate.getCredentials();

@@ -6,12 +6,12 @@ import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import { Barrier } from '@lockstep/seal/barrier';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { openAudit } from './open-audit.ts';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
 import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
 import { startEventDelivery } from './open-events.ts';
-import { Host } from '../request/host.ts';
+import { Runtime } from '../request/runtime.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
@@ -347,7 +347,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const checkSeals = defineRegionSealCheck(dependencies);
   const flushMembers: NodeContext['flushMembers'] = () => node.flushMembers();
   const features = { ...dependencies, auditRoutes, plugins: config, members, checkSeals, flushMembers };
-  const host = new Host({
+  const runtime = new Runtime({
     ...dependencies,
     scheduler: new TurnScheduler(),
     replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
@@ -362,17 +362,17 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     logFault: (error, { requestId }) =>
       log.named('request').error('request-fault', { request: requestId, ...toErrorLogFields(error) }),
   });
-  dependencies.autopilot.connect(host);
-  startHeadPublisher(host);
-  const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened, flushMembers });
+  dependencies.autopilot.connect(runtime);
+  startHeadPublisher(runtime);
+  const { sweeper, due } = startLeaderJobs({ sealController, consensus, runtime, log, opened, flushMembers });
   metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload, sweeper, due }));
-  const readiness = new ReadinessMonitor(host, sealController);
-  registerStateGauges(host, { ...dependencies, readiness });
+  const readiness = new ReadinessMonitor(runtime, sealController);
+  registerStateGauges(runtime, { ...dependencies, readiness });
   const node: NodeContext = {
     config,
     sealController,
     consensus,
-    host,
+    runtime,
     readiness,
     pendingWrites,
     metrics,
@@ -382,15 +382,18 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     wallMs,
     stateCorruption: () => state.integrity.corruption,
     isAuditDiskLow: () => auditFiles.monitor.isLow,
-    ...startUseRecording(host, dependencies),
-    subscriptions: startEventDelivery(host, dependencies),
-    ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
+    ...startUseRecording(runtime, dependencies),
+    subscriptions: startEventDelivery(runtime, dependencies),
+    ...createSnapshotServices(
+      { ...dependencies, ...dependencies.snapshots, runtime, setTimer },
+      members.readBootstrapCa,
+    ),
     compact: () => compactLog(dependencies),
     promoter: dependencies.promoter,
     monitors: new Set(),
     certificates: new Set(),
     acceptClockStep: defineClockStepAcceptor(dependencies),
-    surveyClocks: defineClockSurvey(dependencies, host),
+    surveyClocks: defineClockSurvey(dependencies, runtime),
     diagnostics: defineDiagnosticQueries(dependencies, () => node),
   };
   return await startServing(node, dependencies, offload);
@@ -408,12 +411,12 @@ async function startServing(
   campaignIfOnlyMember(consensus);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
-    host: node.host,
+    runtime: node.runtime,
     httpPort: http.port,
     grpcPort: grpc.port,
-    reopenAudit: () => node.host.audit.reopen(),
+    reopenAudit: () => node.runtime.audit.reopen(),
     reloadCertificates,
-    createRootToken: () => recordRootToken(node.host, wallMs()),
+    createRootToken: () => recordRootToken(node.runtime, wallMs()),
     initialize: async (rootToken) => await autoInitialize(node, rootToken),
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),

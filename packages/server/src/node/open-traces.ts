@@ -2,7 +2,7 @@ import { createPooledRandom } from '@lockstep/seal/random';
 import type { Logger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { TraceExporter } from '../telemetry/tracing/traces.ts';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 
 interface TraceDependencies {
   readonly config: NodeConfig;

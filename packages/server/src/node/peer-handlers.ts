@@ -1,4 +1,4 @@
-import { MemberQueries } from '../features/cluster/member-queries.ts';
+import { MemberQueries } from '../background/member-queries.ts';
 import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
 import { type RootLogger, toErrorLogFields } from '../telemetry/log.ts';
 

@@ -7,7 +7,7 @@ import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
-import type { CaConfigMap } from './config.ts';
+import type { CaConfigMap } from './config/config.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
@@ -83,8 +83,8 @@ async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signa
  * Returns the cluster CA's certificate. Prefers the replicated copy to `ca.pem`, so that an attacker who can write to
  * one node's disk cannot change which CA clients trust.
  */
-function getClusterCaCertificate({ host, config }: NodeContext): Uint8Array {
-  const ca = readClusterCa(host.state(clusterMounts.system)) ?? createBootstrapCaReader(config)();
+function getClusterCaCertificate({ runtime, config }: NodeContext): Uint8Array {
+  const ca = readClusterCa(runtime.state(clusterMounts.system)) ?? createBootstrapCaReader(config)();
   if (ca === undefined) throw new LockstepError('failed-precondition', 'the cluster has no CA; set ca_file');
   return ca.certificate;
 }

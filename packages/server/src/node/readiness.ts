@@ -1,5 +1,5 @@
 import { readinessCheckIntervalMs, readinessGraceMs, healthCheckWaitForReadyMs, requestDeadlineMs } from '../limits.ts';
-import type { LogWriter } from '../request/host-interfaces.ts';
+import type { LogWriter } from '../request/runtime-interfaces.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { SealController } from '../apply/seal-controller.ts';
  * receive its responses.
  */
 export class ReadinessMonitor implements Disposable {
-  readonly #host: Pick<LogWriter, 'confirmRead'>;
+  readonly #runtime: Pick<LogWriter, 'confirmRead'>;
   readonly #sealController: Pick<SealController, 'isSealed'>;
   #timer: NodeJS.Timeout | undefined;
   #prepare: (() => Promise<void>) | undefined;
@@ -19,8 +19,8 @@ export class ReadinessMonitor implements Disposable {
    */
   #confirmedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(host: Pick<LogWriter, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
-    this.#host = host;
+  constructor(runtime: Pick<LogWriter, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
+    this.#runtime = runtime;
     this.#sealController = sealController;
   }
 
@@ -65,7 +65,7 @@ export class ReadinessMonitor implements Disposable {
 
   async #read(): Promise<void> {
     const startedMs = performance.now();
-    await this.#host.confirmRead(startedMs + requestDeadlineMs);
+    await this.#runtime.confirmRead(startedMs + requestDeadlineMs);
     await this.#prepare?.();
     this.#prepare = undefined;
     this.#confirmedMs = startedMs;

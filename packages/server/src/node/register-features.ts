@@ -11,17 +11,17 @@ import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { internalMountId, clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { mountableEngines } from '../apply/mount-engines.ts';
-import type { FlushMembers } from '../features/access/uses/evidence.ts';
+import type { FlushMembers } from '../features/inventory/uses/evidence.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
 import { attachSessionCookie, sessionRoutes } from '../features/console/session-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
 import { ExternalSigner, type ExternalSignerOptions } from '../features/external-keys/external-signer.ts';
 import { createExternalKeyRoutes } from '../features/external-keys/routes.ts';
-import { forwardRequest } from '../features/forwarding/forward-request.ts';
-import { ForwardingLimitersAndCaches } from '../features/forwarding/forwarding.ts';
-import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
-import { importRecordRoutes } from '../features/forwarding/import-record-routes.ts';
-import { forwardPrefixRevocation } from '../features/forwarding/revocation.ts';
+import { forwardRequest } from '../features/migration/forward-request.ts';
+import { ForwardingLimitersAndCaches } from '../features/migration/forwarding.ts';
+import { forwardingRoutes } from '../features/migration/forwarding-routes.ts';
+import { importRecordRoutes } from '../features/migration/import-record-routes.ts';
+import { forwardPrefixRevocation } from '../features/migration/revocation.ts';
 import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { createPluginFeature, type PluginFeatureOptions } from '../features/plugins/plugin-feature.ts';
@@ -36,22 +36,22 @@ import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';
-import { createAccessReportRoutes } from '../features/access/reports/routes.ts';
+import { createAccessReportRoutes } from '../features/inventory/reports/routes.ts';
 import { capabilityRoutes } from '../features/capabilities/capability-routes.ts';
-import type { Host } from '../request/host.ts';
-import type { LogWriter } from '../request/host-interfaces.ts';
-import type { HostFeatures } from '../request/host-features.ts';
-import { createMfaEngineHost } from '../request/login/login-mfa.ts';
+import type { Runtime } from '../request/runtime.ts';
+import type { LogWriter } from '../request/runtime-interfaces.ts';
+import type { RuntimeFeatures } from '../request/runtime-features.ts';
+import { createMfaEngineRuntime } from '../request/login/login-mfa.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
 import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
-import type { NodeConfig } from './config.ts';
+import type { NodeConfig } from './config/config.ts';
 import { nodeRoutes } from './node-routes.ts';
 import { containmentRoutes } from '../features/containment/routes.ts';
 
 export interface FeatureOptions extends ExternalSignerOptions, PluginFeatureOptions {
   readonly consensus: Consensus;
   /** The routes of `sys/audit`. */
-  readonly auditRoutes: (host: Host) => Engine;
+  readonly auditRoutes: (runtime: Runtime) => Engine;
   readonly checkSeals: RegionSealCheck;
   readonly flushMembers: FlushMembers;
   readonly members: Pick<
@@ -62,47 +62,57 @@ export interface FeatureOptions extends ExternalSignerOptions, PluginFeatureOpti
 }
 
 /** Creates the features of one node and returns their routes and hooks. */
-export function registerFeatures(host: Host, options: FeatureOptions): HostFeatures {
+export function registerFeatures(runtime: Runtime, options: FeatureOptions): RuntimeFeatures {
   const mounts = rootNamespaceMounts;
-  const forwarding = new ForwardingLimitersAndCaches(host, () => performance.now());
-  const plugins = createPluginFeature(host, options);
-  const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
-  const reports = createAccessReportRoutes(host, options.flushMembers);
-  const signer = new ExternalSigner(host, options);
+  const forwarding = new ForwardingLimitersAndCaches(runtime, () => performance.now());
+  const plugins = createPluginFeature(runtime, options);
+  const leases = leaseRoutes(runtime, (revocation) => forwardPrefixRevocation(forwarding, revocation));
+  const reports = createAccessReportRoutes(runtime, options.flushMembers);
+  const signer = new ExternalSigner(runtime, options);
   const system = createSystemEngine(
-    [...mountableEngines, host.tokenEngine],
-    (call, mount) => waitForUnmount(host, call, mount),
-    (call, path) => locateInDescendant(host, call, path),
+    [...mountableEngines, runtime.tokenEngine],
+    (call, mount) => waitForUnmount(runtime, call, mount),
+    (call, path) => locateInDescendant(runtime, call, path),
     plugins.mountPlugins,
   );
   return {
     mounts: [
-      { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
+      { path: 'sys/', id: internalMountId, engine: capabilityRoutes(runtime) },
       { path: 'sys/', id: internalMountId, engine: reports, isNamespaced: true },
       { path: 'sys/', id: mounts.lease, engine: leases },
-      { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
+      { path: 'sys/', id: mounts.system, engine: clusterRoutes(runtime, options) },
       { path: 'sys/', id: mounts.system, engine: regionRoutes({ ...options.members, ...options }) },
       { path: 'sys/', id: mounts.system, engine: plugins.routes },
-      { path: 'sys/', id: mounts.system, engine: createExternalKeyRoutes(host, signer, options), isNamespaced: true },
-      { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
-      { path: 'sys/', id: mounts.token, engine: sessionRoutes(host) },
-      { path: 'sys/', id: mounts.token, engine: containmentRoutes(host, options.flushMembers), isNamespaced: true },
-      { path: 'sys/', id: mounts.namespace, engine: namespaceRoutes(host) },
-      { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine, isNamespaced: true },
+      {
+        path: 'sys/',
+        id: mounts.system,
+        engine: createExternalKeyRoutes(runtime, signer, options),
+        isNamespaced: true,
+      },
+      { path: 'sys/', id: mounts.token, engine: wrappingRoutes(runtime), isNamespaced: true },
+      { path: 'sys/', id: mounts.token, engine: sessionRoutes(runtime) },
+      { path: 'sys/', id: mounts.token, engine: containmentRoutes(runtime, options.flushMembers), isNamespaced: true },
+      { path: 'sys/', id: mounts.namespace, engine: namespaceRoutes(runtime) },
+      { path: 'auth/token/', id: mounts.token, engine: runtime.tokenEngine, isNamespaced: true },
       { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole, isNamespaced: true },
       {
         path: 'identity/',
         id: mounts.identity,
-        engine: createMfaEngine(createMfaEngineHost(host)),
+        engine: createMfaEngine(createMfaEngineRuntime(runtime)),
         isNamespaced: true,
       },
-      ...createServiceMounts(host, options),
+      ...createServiceMounts(runtime, options),
       { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine, isNamespaced: true },
       { path: 'sys/', id: internalMountId, engine: toolsEngine, isNamespaced: true },
-      { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
-      { path: 'sys/', id: mounts.system, engine: importRecordRoutes(host, plugins.awaitInstances), isNamespaced: true },
-      { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
-      { path: 'sys/', id: mounts.audit, engine: options.auditRoutes(host) },
+      { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(runtime) },
+      {
+        path: 'sys/',
+        id: mounts.system,
+        engine: importRecordRoutes(runtime, plugins.awaitInstances),
+        isNamespaced: true,
+      },
+      { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(runtime) },
+      { path: 'sys/', id: mounts.audit, engine: options.auditRoutes(runtime) },
       { path: 'sys/', id: mounts.audit, engine: auditEngine },
       { path: 'sys/', id: mounts.policy, engine: policyEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.system, engine: system },
@@ -115,8 +125,8 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       wasValid: (token) => forwarding.tokens.wasRecentlyValid(token),
     },
     wrap: (context, reply) =>
-      wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
-    attachSessionCookie: (context, reply) => attachSessionCookie(host, context, reply),
+      wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
+    attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
     signWithExternalKey: (request, signal) => signer.signForMount(request, signal),
     databasePlugins: () => plugins.catalog.list(),
     plugins: plugins.runner,
@@ -124,12 +134,12 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
 }
 
 /** Returns the routes of services and hosts, and the identity store, whose timers end the invitations of hosts. */
-function createServiceMounts(host: Host, options: FeatureOptions): HostFeatures['mounts'] {
+function createServiceMounts(runtime: Runtime, options: FeatureOptions): RuntimeFeatures['mounts'] {
   const mounts = rootNamespaceMounts;
-  const services = createServiceRoutes(host, createServiceDiagnosisRoutes(host, options));
-  const openGroup: OpenGroup = (call, group) => openHostGroup(host, call, group);
-  const hosts = createHostRoutes(host, { consensus: options.consensus, openGroup });
-  const identityStore = withInvitationTimers(host, identity, openGroup);
+  const services = createServiceRoutes(runtime, createServiceDiagnosisRoutes(runtime, options));
+  const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
+  const hosts = createHostRoutes(runtime, { consensus: options.consensus, openGroup });
+  const identityStore = withInvitationTimers(runtime, identity, openGroup);
   return [
     { path: 'identity/', id: mounts.identity, engine: identityStore, isNamespaced: true },
     { path: 'sys/', id: mounts.identity, engine: hosts, isNamespaced: true },
@@ -137,18 +147,18 @@ function createServiceMounts(host: Host, options: FeatureOptions): HostFeatures[
   ];
 }
 
-function clusterRoutes(host: LogWriter, { consensus, members }: FeatureOptions): Engine {
+function clusterRoutes(runtime: LogWriter, { consensus, members }: FeatureOptions): Engine {
   const mount = clusterMounts.system;
   return memberRoutes({
     ...members,
     consensus,
     id: consensus.status().id,
-    state: () => host.state(mount),
+    state: () => runtime.state(mount),
     record: async (facts, expects) => {
-      const { factVersion } = host;
+      const { factVersion } = runtime;
       const records = facts.map((fact) => ({ mount, factVersion, fact: systemFacts.encode(fact) }));
       const scoped = expects.map((expect) => ({ ...expect, mount }));
-      await host.recordFacts({ facts: records, expects: scoped }, performance.now() + requestDeadlineMs);
+      await runtime.recordFacts({ facts: records, expects: scoped }, performance.now() + requestDeadlineMs);
     },
   });
 }

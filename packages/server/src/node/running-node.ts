@@ -1,10 +1,10 @@
 import type { Secret } from '@lockstep/contract/secret';
-import type { Host } from '../request/host.ts';
+import type { Runtime } from '../request/runtime.ts';
 
 /** A node that `openNode` has started. */
 export interface RunningNode {
   /** Lets an in-process test store records that no request can create. */
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly httpPort: number;
   readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */

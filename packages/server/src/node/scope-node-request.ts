@@ -22,8 +22,8 @@ export function mayBeNamespacedNodeRequest({ operation, path, namespace }: ApiRe
 /** Resolves the namespace of such a request. Returns the request itself if it addresses no node-local route. */
 export async function resolveNodeRequestScope(node: NodeContext, request: ApiRequest): Promise<MaybeScopedRequest> {
   requireNodeCanServeReads(node);
-  await node.host.confirmRead(getRequestDeadline(request, performance.now()));
-  const scoped = resolveRequestScope(node.host, request);
+  await node.runtime.confirmRead(getRequestDeadline(request, performance.now()));
+  const scoped = resolveRequestScope(node.runtime, request);
   return matchNodeRoute(scoped) === undefined ? request : scoped;
 }
 
@@ -35,6 +35,6 @@ export async function chargeNodeRequest(node: NodeContext, request: MaybeScopedR
   const now =
     request.scope === undefined || request.token === undefined
       ? undefined
-      : await node.host.confirmRead(getRequestDeadline(request, performance.now()));
-  chargeRateLimitQuota(node.host, request, now);
+      : await node.runtime.confirmRead(getRequestDeadline(request, performance.now()));
+  chargeRateLimitQuota(node.runtime, request, now);
 }

@@ -18,7 +18,7 @@ import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { initializeNode } from './initialize-node.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { vaultApiVersion, version } from '../version.ts';
-import { lastUseFlushTimeoutMs } from '../apply/uses/limits.ts';
+import { lastUseFlushTimeoutMs } from '../apply/inventory/limits.ts';
 import { unsealTimeoutMs } from '../limits.ts';
 
 const route = createNodeRouteFactory<NodeContext>();

@@ -5,7 +5,7 @@ import type { NodeStateMachine } from '../apply/state-machine.ts';
 import { openPromotionFiles } from '../disk/promotion-files.ts';
 import { requireMovableNodeData } from '../disk/set-aside.ts';
 import { encodeJoinToken } from '../features/cluster/join-token.ts';
-import type { MemberQueries } from '../features/cluster/member-queries.ts';
+import type { MemberQueries } from '../background/member-queries.ts';
 import { promotionPollIntervalMs, rejoinRetryDelayMsMax } from '../features/regions/promotion/limits.ts';
 import { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
 import { deriveRejoinKeys } from '../features/cluster/auto-join/rejoin-keys.ts';

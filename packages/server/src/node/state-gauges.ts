@@ -8,7 +8,7 @@ import { registerMountConditionGauge } from '../features/usage/mount-conditions.
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerSecretRotationGauge } from '../features/usage/secret-rotations.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
-import type { Host } from '../request/host.ts';
+import type { Runtime } from '../request/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 import { registerTimeGauges } from '../features/time/time-gauges.ts';
 import { registerContainmentGauge } from '../features/containment/gauge.ts';
@@ -21,24 +21,24 @@ interface GaugeDependencies
 
 /** Registers the gauges that are computed from the replicated state. Only the leader reports usage and overdue work. */
 export function registerStateGauges(
-  host: Host,
+  runtime: Runtime,
   { config, metrics, sealController, wallMs, consensus, state, readiness }: GaugeDependencies,
 ): void {
   const isReporting = (): boolean =>
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
-  registerMountGauges(metrics.registry, { sealController, host, wallMs });
-  registerMountConditionGauge(metrics.registry, { sealController, host, wallMs });
-  registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
-  registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
-  registerSecretRotationGauge(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerMountGauges(metrics.registry, { sealController, runtime, wallMs });
+  registerMountConditionGauge(metrics.registry, { sealController, runtime, wallMs });
+  registerCircuitBreakerGauge(metrics.registry, () => runtime.countOpenCircuitBreakers());
+  registerUsageGauges(metrics.registry, { sealController, runtime, wallMs }, isReporting);
+  registerSecretRotationGauge(metrics.registry, { sealController, runtime, wallMs }, isReporting);
   const canReadState = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
-  registerPauseGauge(metrics.registry, host, canReadState);
-  registerPluginGauge(metrics.registry, () => (canReadState() ? host.features.plugins.listStates() : []));
-  registerContainmentGauge(metrics.registry, host, canReadState);
+  registerPauseGauge(metrics.registry, runtime, canReadState);
+  registerPluginGauge(metrics.registry, () => (canReadState() ? runtime.features.plugins.listStates() : []));
+  registerContainmentGauge(metrics.registry, runtime, canReadState);
   const clusterTimeMs = (): number | undefined =>
-    readiness.isCaughtUp && canReadState() ? host.estimateNowMs(wallMs()) : undefined;
+    readiness.isCaughtUp && canReadState() ? runtime.estimateNowMs(wallMs()) : undefined;
   registerTimeGauges(metrics.registry, clusterTimeMs, wallMs);
   registerMemberGauges(metrics.registry, consensus);
   registerRegionGauges(metrics.registry, consensus, config.raftTimings);
-  registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerOverdueWorkGauges(metrics.registry, { sealController, runtime, wallMs }, isReporting);
 }

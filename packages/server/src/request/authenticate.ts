@@ -36,7 +36,7 @@ import type { ApiRequest } from './api-request.ts';
 import { findAuditedWorkload } from './audit/audited-workload.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-identity.ts';
 import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
-import type { Authorizer, StateReader, TokenVerifier } from './host-interfaces.ts';
+import type { Authorizer, StateReader, TokenVerifier } from './runtime-interfaces.ts';
 import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
 import { hasDisabledSubject, isRevokedWithService } from './service-tokens.ts';
@@ -85,87 +85,97 @@ export interface NamespaceGrant {
  * @throws {LockstepError} `unavailable` if the token expires within a clock step that the cluster delays.
  */
 export function authenticateRequest(
-  host: Authorizer,
+  runtime: Authorizer,
   request: ApiRequest,
   scope: Scope,
   now: TimeMs,
 ): Principal | undefined {
   const { token: presented } = request;
   if (presented === undefined) return undefined;
-  const tokens = ignoreConflicts(host.state(clusterMounts.token), '`token-alive` checks the token and its ancestors');
-  const token = findValidToken(host, presented, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
+  const tokens = ignoreConflicts(
+    runtime.state(clusterMounts.token),
+    '`token-alive` checks the token and its ancestors',
+  );
+  const token =
+    findValidToken(runtime, presented, now, tokens) ?? runtime.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   // A batch token has no `token-alive`, so its request must depend on the blocks themselves.
-  if (isBatchToken(token) && isBlocked(host.state(clusterMounts.token), () => getTokenLinks(token))) return undefined;
+  if (isBatchToken(token) && isBlocked(runtime.state(clusterMounts.token), () => getTokenLinks(token)))
+    return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
-  if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token, () => findAuditedWorkload(host, token));
+  if (!isPublicWrappingToken(token)) runtime.audit.setCaller(request, token, () => findAuditedWorkload(runtime, token));
   else if (!unwrapPaths.test(request.path)) return undefined;
   // A revocation is right at both times.
   if (request.path !== 'auth/token/revoke-self')
-    requireSameAcrossStep(host.getRequestTime(now), (ms) => findValidToken(host, presented, ms, tokens) !== undefined);
-  const permissions = resolvePermissions(host, token, scope);
-  host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
+    requireSameAcrossStep(
+      runtime.getRequestTime(now),
+      (ms) => findValidToken(runtime, presented, ms, tokens) !== undefined,
+    );
+  const permissions = resolvePermissions(runtime, token, scope);
+  runtime.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
   return permissions === undefined ? undefined : { ...permissions, token, expects: expectTokenValid(token) };
 }
 
 /** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
-export function authenticatesConnection(host: TokenVerifier, presented: Secret, nowMs: number): boolean {
-  const token = findValidToken(host, presented, nowMs);
+export function authenticatesConnection(runtime: TokenVerifier, presented: Secret, nowMs: number): boolean {
+  const token = findValidToken(runtime, presented, nowMs);
   return token !== undefined && !isPublicWrappingToken(token);
 }
 
 /** Returns the service or batch token for a presented token or session cookie, if it is valid. */
 export function findValidToken(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   presented: Secret,
   nowMs: number,
-  state: ReadableState = host.state(clusterMounts.token),
+  state: ReadableState = runtime.state(clusterMounts.token),
 ): Token | undefined {
   const token = isSessionCredential(presented)
-    ? openSessionCookie(host, state, presented, nowMs)
-    : (openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs));
-  if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
-  if (hasSuspendedServiceLink(host, token.links)) return undefined;
-  const rollbackMs = host.rollback.timeMs;
+    ? openSessionCookie(runtime, state, presented, nowMs)
+    : (openBatchToken(runtime.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs));
+  if (token === undefined || !isNamespaceLive(runtime, getTokenNamespace(token))) return undefined;
+  if (hasSuspendedServiceLink(runtime, token.links)) return undefined;
+  const rollbackMs = runtime.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
-    isAuthMethodDisabled(host, item) ||
-    isRevokedWithService(host, item) ||
-    hasDisabledSubject(host, item) ||
+    isAuthMethodDisabled(runtime, item) ||
+    isRevokedWithService(runtime, item) ||
+    hasDisabledSubject(runtime, item) ||
     mayTokenUseCountBeRolledBack(item, rollbackMs) ||
-    (item.namespace !== token.namespace && hasInvalidEntity(host, item));
+    (item.namespace !== token.namespace && hasInvalidEntity(runtime, item));
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 
 /** Like {@link findValidToken}, for a token in a request's field. A session is valid only as a cookie. */
-export function findValidTokenInField(host: TokenVerifier, text: string, nowMs: number): Token | undefined {
+export function findValidTokenInField(runtime: TokenVerifier, text: string, nowMs: number): Token | undefined {
   const named = Secret.fromText(text);
-  return isSessionCredential(named) ? undefined : findValidToken(host, named, nowMs);
+  return isSessionCredential(named) ? undefined : findValidToken(runtime, named, nowMs);
 }
 
 /**
  * Returns the token for a secret that a request acts on, even if it cannot authenticate. A revocation must reach such a
  * token: it may become valid again, and its leases may still be active.
  */
-export function findAnyToken(host: TokenVerifier, presented: Secret, nowMs: number): Token | undefined {
-  const state = host.state(clusterMounts.token);
-  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? readTokenRecordByValue(state, presented);
+export function findAnyToken(runtime: TokenVerifier, presented: Secret, nowMs: number): Token | undefined {
+  const state = runtime.state(clusterMounts.token);
+  const token = openBatchToken(runtime.tokens, state, { presented, nowMs }) ?? readTokenRecordByValue(state, presented);
   // The deletion of a namespace revokes all its tokens.
-  return token !== undefined && isNamespaceLive(host, getTokenNamespace(token)) ? token : undefined;
+  return token !== undefined && isNamespaceLive(runtime, getTokenNamespace(token)) ? token : undefined;
 }
 
 /**
  * Returns true if the token's auth method is disabled. Such a token is invalid at once, although it is deleted later.
  */
-function isAuthMethodDisabled(host: StateReader, { loginMount }: Token): boolean {
+function isAuthMethodDisabled(runtime: StateReader, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
-  return readMountTable(getRoutingState(host, getSiblingMounts(loginMount))).byId.get(loginMount)?.isClosing !== false;
+  return (
+    readMountTable(getRoutingState(runtime, getSiblingMounts(loginMount))).byId.get(loginMount)?.isClosing !== false
+  );
 }
 
 /** Reports whether a token's entity is deleted or disabled. Its children in other namespaces do not inherit the entity. */
-function hasInvalidEntity(host: StateReader, token: Token): boolean {
+function hasInvalidEntity(runtime: StateReader, token: Token): boolean {
   if (token.entityId === '') return false;
   const { identity } = getNamespaceMounts(getTokenNamespace(token));
-  return readEntity(host.state(identity), token.entityId)?.isDisabled !== false;
+  return readEntity(runtime.state(identity), token.entityId)?.isDisabled !== false;
 }
 
 /**
@@ -187,22 +197,22 @@ export type PermissionSource = Pick<TokenVerifier, 'state' | 'acls'>;
  * disabled. Does not require that the token still exists.
  */
 export function resolvePermissions(
-  host: PermissionSource,
+  runtime: PermissionSource,
   token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
   scope: Scope,
 ): Permissions | undefined {
-  const home = findScope(host, getTokenNamespace(token));
-  const owner = home === undefined ? undefined : readTokenIdentity(host, home, token);
+  const home = findScope(runtime, getTokenNamespace(token));
+  const owner = home === undefined ? undefined : readTokenIdentity(runtime, home, token);
   if (home === undefined || owner === 'invalid-entity') return undefined;
   const identity = owner?.identity;
   const identityPolicies = listIdentityPolicies(identity);
   if (!isWithin(scope, home.id))
     return { acl: combineNamespaceAcls([], scope.path), grants: [], identity, identityPolicies };
-  const own = buildGrant(host, home, [...token.policies, ...identityPolicies], owner);
+  const own = buildGrant(runtime, home, [...token.policies, ...identityPolicies], owner);
   const isRoot = own.policies.includes(rootPolicyName);
   const grants = [
-    { ...own, acl: withOldEntity(host, own.acl, token.oldEntity) },
-    ...(owner === undefined || isRoot ? [] : resolveGroupGrants(host, owner, { home, scope })),
+    { ...own, acl: withOldEntity(runtime, own.acl, token.oldEntity) },
+    ...(owner === undefined || isRoot ? [] : resolveGroupGrants(runtime, owner, { home, scope })),
   ] as const;
   const layers = (): readonly NamespaceAcl[] =>
     grants.map((grant) => ({ acl: grant.acl, namespacePath: grant.scope.path }));
@@ -215,22 +225,22 @@ export function resolvePermissions(
 }
 
 function buildGrant(
-  host: PermissionSource,
+  runtime: PermissionSource,
   scope: Scope,
   named: readonly string[],
   owner: VersionedIdentity | undefined,
 ): NamespaceGrant {
-  const state = host.state(scope.mounts.policy);
+  const state = runtime.state(scope.mounts.policy);
   // The `root` policy exists only in the root namespace.
   const policies = [...new Set(named)].filter((name) => name !== rootPolicyName || scope.id === rootNamespace);
-  const baseAcl = host.acls.compile(scope.id, state, policies);
-  const acl = owner === undefined ? baseAcl : host.acls.expand(baseAcl, owner);
+  const baseAcl = runtime.acls.compile(scope.id, state, policies);
+  const acl = owner === undefined ? baseAcl : runtime.acls.expand(baseAcl, owner);
   return { scope, policies, identity: owner?.identity, acl };
 }
 
 /** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
 function resolveGroupGrants(
-  host: PermissionSource,
+  runtime: PermissionSource,
   owner: VersionedIdentity,
   { home, scope }: { readonly home: Scope; readonly scope: Scope },
 ): readonly NamespaceGrant[] {
@@ -241,39 +251,40 @@ function resolveGroupGrants(
   // As for a login, an enforcement covers all of the member's groups in its namespace and below.
   let lacksMfa = false;
   return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
-    const level = readScope(host, id);
-    const state = host.state(level.mounts.identity);
+    const level = readScope(runtime, id);
+    const state = runtime.state(level.mounts.identity);
     const { groups, keys } = resolveDescendantGroups(state, memberIds);
     lacksMfa ||= isAnyGroupEnforced(state, groups);
     memberIds.push(...groups.map((group) => group.id));
     requireGroupsWithinLimit(memberIds.length - 1);
-    versions.push(...readVersions(host, level.mounts.identity, keys));
+    versions.push(...readVersions(runtime, level.mounts.identity, keys));
     const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, versions: [...versions] };
-    const grant = buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
+    const grant = buildGrant(runtime, level, groups.flatMap(({ policies }) => policies).sort(), member);
     return lacksMfa ? { ...grant, lacksMfa, acl: keepDenyRules(grant.acl) } : grant;
   });
 }
 
-function withOldEntity(host: PermissionSource, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
+function withOldEntity(runtime: PermissionSource, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
-  const { byPath } = readMountTable(getRoutingState(host, rootScope.mounts));
+  const { byPath } = readMountTable(getRoutingState(runtime, rootScope.mounts));
   return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
 /** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
 function readTokenIdentity(
-  host: PermissionSource,
+  runtime: PermissionSource,
   scope: Scope,
   { entityId }: Pick<Token, 'entityId'>,
 ): VersionedIdentity | 'invalid-entity' | undefined {
   if (entityId === '') return undefined;
-  const identity = readIdentity(host, scope, entityId);
+  const identity = readIdentity(runtime, scope, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
   requireGroupsWithinLimit(identity.groups.length);
   return {
     identity,
-    versions: readVersions(host, scope.mounts.identity, identity.keys),
-    readAliasVersions: () => readVersions(host, scope.mounts.identity, identity.entity.aliasIds.map(aliasStorageKey)),
+    versions: readVersions(runtime, scope.mounts.identity, identity.keys),
+    readAliasVersions: () =>
+      readVersions(runtime, scope.mounts.identity, identity.entity.aliasIds.map(aliasStorageKey)),
   };
 }
 
@@ -288,20 +299,20 @@ function requireGroupsWithinLimit(count: number): void {
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
 export function readIdentity(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Pick<Scope, 'mounts'>,
   entityId: string,
-  state: Pick<ReadableState, 'get'> = host.state(scope.mounts.identity),
+  state: Pick<ReadableState, 'get'> = runtime.state(scope.mounts.identity),
 ): Identity | undefined {
   return resolveIdentity(state, entityId, (accessor) =>
-    readMountTable(getRoutingState(host, scope.mounts)).mounts.some(
+    readMountTable(getRoutingState(runtime, scope.mounts)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),
   );
 }
 
-function readVersions(host: PermissionSource, mount: MountId, keys: readonly string[]): readonly number[] {
-  const state = host.state(mount);
+function readVersions(runtime: PermissionSource, mount: MountId, keys: readonly string[]): readonly number[] {
+  const state = runtime.state(mount);
   return keys.map((key) => state.version(key));
 }
 

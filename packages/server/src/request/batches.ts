@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { encodeTransaction, type Transaction } from '../apply/transaction.ts';
 import { backgroundBatchBytesMax, requestDeadlineMs } from '../limits.ts';
 import { isClusterFailure, isConflict } from '../telemetry/job-failures.ts';
-import type { LogWriter } from './host-interfaces.ts';
+import type { LogWriter } from './runtime-interfaces.ts';
 
 export type BatchWriter = Pick<LogWriter, 'record' | 'restoredIndex'>;
 
@@ -33,17 +33,17 @@ interface BatchOptions<T> extends BatchContext {
  * @throws An error for which `isClusterFailure` is true.
  */
 export async function tryRecordInBatches<T>(
-  host: BatchWriter,
+  runtime: BatchWriter,
   items: readonly T[],
   options: BatchOptions<T>,
 ): Promise<ReadonlyMap<T, unknown>> {
   const { build, countMax = items.length, bytesMax = backgroundBatchBytesMax } = options;
-  const context = { restoredIndex: host.restoredIndex, ...options };
+  const context = { restoredIndex: runtime.restoredIndex, ...options };
   const errors = new Map<T, unknown>();
   const record = async (part: readonly T[]): Promise<void> => {
     try {
       const batch = await build(part);
-      if (part.length === 1 || measureBatch(batch) <= bytesMax) return await recordBatch(host, batch, context);
+      if (part.length === 1 || measureBatch(batch) <= bytesMax) return await recordBatch(runtime, batch, context);
     } catch (error) {
       if (isClusterFailure(error)) throw error;
       if (part.length === 1 || isConflict(error)) {
@@ -62,11 +62,11 @@ export async function tryRecordInBatches<T>(
 
 /** Like {@link tryRecordInBatches}, but throws the first item's error after it has tried all items. */
 export async function recordInBatches<T>(
-  host: BatchWriter,
+  runtime: BatchWriter,
   items: readonly T[],
   options: BatchOptions<T>,
 ): Promise<void> {
-  const errors = await tryRecordInBatches(host, items, options);
+  const errors = await tryRecordInBatches(runtime, items, options);
   if (errors.size > 0) throw errors.values().next().value;
 }
 
@@ -83,18 +83,18 @@ export async function fitBatch<B extends Batch>(limit: number, build: (limit: nu
  * @throws {LockstepError} `contended` on a conflict, and `too-large` or `internal` if the batch cannot be applied.
  */
 export async function recordBatch(
-  host: BatchWriter,
+  runtime: BatchWriter,
   { facts, expects = [] }: Batch,
   context: BatchContext,
 ): Promise<void> {
   if (facts.length === 0) return;
   const {
-    restoredIndex = host.restoredIndex,
+    restoredIndex = runtime.restoredIndex,
     decidedMs = 0,
     deadline = performance.now() + requestDeadlineMs,
   } = context;
   const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex, decidedMs });
-  const outcome = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
+  const outcome = await runtime.record(transaction, deadline, { allowedWhenDiskFull: true });
   if (outcome.kind === 'applied') return;
   if (outcome.kind === 'unknown')
     throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');

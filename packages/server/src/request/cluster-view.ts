@@ -15,7 +15,7 @@ import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
-import type { EngineRunner, StateReader } from './host-interfaces.ts';
+import type { EngineRunner, StateReader } from './runtime-interfaces.ts';
 import { satisfiesMfa } from './login/mfa-constraints.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
@@ -25,7 +25,7 @@ import { listSpiffeIdLinks } from './service-links.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: StandbyWaiter &
+  runtime: StandbyWaiter &
     Pick<StateReader, 'rollback' | 'time' | 'factVersion'> &
     Pick<EngineRunner, 'createInternalCall' | 'features'>,
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
@@ -33,44 +33,51 @@ export function createClusterView(
   now: TimeMs,
 ): ClusterView {
   const findTimerDelay = (key: string): string | undefined =>
-    findDeferral(ignoreConflicts(host.state(internalMountId), 'only warnings use it'), { mount: mountId, key })?.cause;
+    findDeferral(ignoreConflicts(runtime.state(internalMountId), 'only warnings use it'), { mount: mountId, key })
+      ?.cause;
   return {
     address: () => {
-      const stable = readClusterAddress(host.state(clusterMounts.system));
+      const stable = readClusterAddress(runtime.state(clusterMounts.system));
       if (stable !== '') return stable;
       // Use the member with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
       // node would fail verification on another.
       const [first] = [...log.listMembers()].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },
-    rollback: () => host.rollback,
+    rollback: () => runtime.rollback,
     time: () => {
-      const state = ignoreConflicts(host.state(internalMountId), 'a checkpoint does not lower the stable time');
-      return { ...host.time, stableMs: now - sumTimeGaps(listTimeGaps(state, now)) };
+      const state = ignoreConflicts(runtime.state(internalMountId), 'a checkpoint does not lower the stable time');
+      return { ...runtime.time, stableMs: now - sumTimeGaps(listTimeGaps(state, now)) };
     },
-    requireStandby: () => requireStandby(host, now),
+    requireStandby: () => requireStandby(runtime, now),
     listStandbyWarnings: () => [findTimerDelay(getStandbyCheckKey('ca-not-replicated')) ?? []].flat(),
     findTimerDelay,
-    hasRateQuota: () => listRateQuotas(host, scope).length > 0,
-    loginMount: (accessor) => findLoginMount(host, scope, accessor),
-    satisfiesMfa: (login) => satisfiesMfa(host, scope, login, findLoginMount(host, scope, login.loginAccessor)?.kind),
+    hasRateQuota: () => listRateQuotas(runtime, scope).length > 0,
+    loginMount: (accessor) => findLoginMount(runtime, scope, accessor),
+    satisfiesMfa: (login) =>
+      satisfiesMfa(runtime, scope, login, findLoginMount(runtime, scope, login.loginAccessor)?.kind),
     findTrustBundle: async (mountPath, trustDomain) => {
       const path = mountPath.replace(/\/$/, '');
-      const mount = findMountByPath(host.state(scope.mounts.system), path);
+      const mount = findMountByPath(runtime.state(scope.mounts.system), path);
       if (mount?.view.path !== `${path}/`) return undefined;
-      return await findEngine(mount)?.findTrustBundle?.(host.createInternalCall(mount.view, now, signal), trustDomain);
+      return await findEngine(mount)?.findTrustBundle?.(
+        runtime.createInternalCall(mount.view, now, signal),
+        trustDomain,
+      );
     },
     signProvenance: (links, binding) =>
-      host.factVersion < provenanceFactVersion ? undefined : signLinks(host.state(clusterMounts.token), links, binding),
-    getExternalKey: (reference) => getExternalKey(host, { scope, mount: mountId, signal }, reference),
-    isContained: (links) => isBlocked(host.state(clusterMounts.token), () => links),
-    listServiceLinks: (spiffeId) => listSpiffeIdLinks(host, scope.id, spiffeId),
+      runtime.factVersion < provenanceFactVersion
+        ? undefined
+        : signLinks(runtime.state(clusterMounts.token), links, binding),
+    getExternalKey: (reference) => getExternalKey(runtime, { scope, mount: mountId, signal }, reference),
+    isContained: (links) => isBlocked(runtime.state(clusterMounts.token), () => links),
+    listServiceLinks: (spiffeId) => listSpiffeIdLinks(runtime, scope.id, spiffeId),
     hasChildNamespace: (name) =>
-      findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
+      findChildIgnoringCase(runtime.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {
       const stores = scope.ancestors.map((ancestor) =>
         ignoreConflicts(
-          host.state(getNamespaceMounts(ancestor).identity),
+          runtime.state(getNamespaceMounts(ancestor).identity),
           'a member that is deleted later gains nothing',
         ),
       );
@@ -81,26 +88,26 @@ export function createClusterView(
 }
 
 function getExternalKey(
-  host: Pick<EngineRunner, 'state' | 'features'>,
+  runtime: Pick<EngineRunner, 'state' | 'features'>,
   { scope, mount, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   reference: string,
 ): ExternalKey {
-  const { publicKey } = requireGrantedKey(host.state(scope.mounts.system), reference, mount).key;
+  const { publicKey } = requireGrantedKey(runtime.state(scope.mounts.system), reference, mount).key;
   return {
     publicKey,
     sign: async (message, { hash, isPss }) => {
       const request = { namespace: scope.id, mount, reference, publicKey, message, scheme: { hash, isPss } };
-      return Buffer.from(await host.features.signWithExternalKey(request, signal));
+      return Buffer.from(await runtime.features.signWithExternalKey(request, signal));
     },
   };
 }
 
 function findLoginMount(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   accessor: string,
 ): ReturnType<ClusterView['loginMount']> {
-  const { mounts } = readMountTable(host.state(scope.mounts.system));
+  const { mounts } = readMountTable(runtime.state(scope.mounts.system));
   const found = [tokenMountRecord, ...mounts].find(
     (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
   );

@@ -12,10 +12,10 @@ import { findMountByPath, type MountEntry } from '@lockstep/engine-system/mount-
 import { buildEventFacts } from '../apply/event-facts.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
-import type { Authorizer, EngineRunner } from './host-interfaces.ts';
+import type { Authorizer, EngineRunner } from './runtime-interfaces.ts';
 import type { Scope } from './scope.ts';
 
-type DelegationHost = Pick<EngineRunner, 'state' | 'createInternalCall'> &
+type DelegationRuntime = Pick<EngineRunner, 'state' | 'createInternalCall'> &
   Pick<Authorizer, 'audit'> & {
     readonly toErrorResponse: (
       error: unknown,
@@ -31,31 +31,31 @@ interface ChildCall extends Pick<Call, 'signal'> {
 }
 
 /** Returns the `Call.delegation` of a mount. It reaches only the mounts of the same namespace. */
-export function createDelegationClient(host: DelegationHost, child: ChildCall): DelegationClient {
+export function createDelegationClient(runtime: DelegationRuntime, child: ChildCall): DelegationClient {
   return {
-    findAccessor: (path) => findMountAt(host, child.scope, path)?.view.accessor,
-    send: (path, request) => sendToParent(host, child, path, request),
+    findAccessor: (path) => findMountAt(runtime, child.scope, path)?.view.accessor,
+    send: (path, request) => sendToParent(runtime, child, path, request),
   };
 }
 
-function findMountAt(host: DelegationHost, scope: Scope, path: string): MountEntry | undefined {
+function findMountAt(runtime: DelegationRuntime, scope: Scope, path: string): MountEntry | undefined {
   const mountPath = path.replace(/\/?$/, '/');
-  const mount = findMountByPath(host.state(scope.mounts.system), mountPath);
+  const mount = findMountByPath(runtime.state(scope.mounts.system), mountPath);
   return mount?.view.path === mountPath ? mount : undefined;
 }
 
 async function sendToParent(
-  host: DelegationHost,
+  runtime: DelegationRuntime,
   child: ChildCall,
   path: string,
   request: DelegatedRequest,
 ): Promise<DelegatedResponse> {
-  const parent = findMountAt(host, child.scope, path);
+  const parent = findMountAt(runtime, child.scope, path);
   const engine = parent === undefined ? undefined : findEngine(parent);
   const handle = engine?.handleDelegated;
   if (parent === undefined || engine === undefined || handle === undefined) throw createMissingParentError(path);
   const { view } = parent;
-  const call = host.createInternalCall(view, child.now, child.signal);
+  const call = runtime.createInternalCall(view, child.now, child.signal);
   const decide = async (): Promise<DelegatedResponse> => {
     const { facts = [], events, expects = [], reply } = await handle(call, request, child.mount.accessor);
     assert(request.operation === 'write' || facts.length === 0, 'a delegated read must not record facts');
@@ -72,7 +72,7 @@ async function sendToParent(
   };
   if (request.operation === 'read') return await decide();
   const requestId = generateUuid(call.random);
-  const lines = host.audit.begin({
+  const lines = runtime.audit.begin({
     ...request,
     path: view.path + request.path,
     scope: child.scope,
@@ -84,7 +84,7 @@ async function sendToParent(
   const caller = { accessor: '', displayName: `mount-${child.mount.accessor}`, policies: [] };
   await lines.request({ caller, mount: { engine, view } });
   const response = await decide().catch(async (error: unknown) => {
-    await lines.refusal(host.toErrorResponse(error, { requestId }));
+    await lines.refusal(runtime.toErrorResponse(error, { requestId }));
     throw error;
   });
   // The line precedes the commit, so that no recorded fact lacks one.

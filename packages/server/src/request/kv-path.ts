@@ -1,7 +1,7 @@
 // A KV version 2 secret has two spellings: `secret/web` in the kv commands, and `secret/data/web` in the API and in policies.
 import type { MountView } from '@lockstep/contract/engine';
 import { kv, unversionedKv } from '../engines.ts';
-import type { MountRouter } from './host-interfaces.ts';
+import type { MountRouter } from './runtime-interfaces.ts';
 import type { ResolvedMount } from './resolution.ts';
 import { listMountedEngines, resolveMount } from './resolve-mount.ts';
 import type { Scope } from './scope.ts';
@@ -17,8 +17,8 @@ export interface PathSpellings {
 }
 
 /** Resolves either spelling of a path or prefix. It reads only the namespace's mount table. */
-export function resolveKvPath(host: MountRouter, scope: Scope, path: string): PathSpellings {
-  const mount = resolveMount(host, scope, 'read', path);
+export function resolveKvPath(runtime: MountRouter, scope: Scope, path: string): PathSpellings {
+  const mount = resolveMount(runtime, scope, 'read', path);
   const unchanged = { apiPath: path, shortPath: path };
   if (mount === undefined) return unchanged;
   const { view, engine, relativePath } = mount;
@@ -32,11 +32,11 @@ export function resolveKvPath(host: MountRouter, scope: Scope, path: string): Pa
 
 /** Lists a namespace's KV mounts of both versions. A secret's API path is `dataPrefix` followed by its name. */
 export function listKvMounts(
-  host: MountRouter,
+  runtime: MountRouter,
   scope: Scope,
 ): readonly { readonly mount: MountView; readonly dataPrefix: string }[] {
-  return listMountedEngines(host, scope).flatMap(({ path }) => {
-    const { apiPath, secret } = resolveKvPath(host, scope, path);
+  return listMountedEngines(runtime, scope).flatMap(({ path }) => {
+    const { apiPath, secret } = resolveKvPath(runtime, scope, path);
     return secret === undefined ? [] : [{ mount: secret.mount, dataPrefix: apiPath }];
   });
 }

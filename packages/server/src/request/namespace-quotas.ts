@@ -10,8 +10,8 @@ import type { TransactionExpectation } from '../apply/transaction.ts';
 import { unauthenticatedRateMultiplier } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken, resolvePermissions } from './authenticate.ts';
-import type { Host } from './host.ts';
-import type { StateReader, TokenVerifier } from './host-interfaces.ts';
+import type { Runtime } from './runtime.ts';
+import type { StateReader, TokenVerifier } from './runtime-interfaces.ts';
 import { type Scope, isWithin, listEnclosingTenants, listRateQuotas, readScope } from './scope.ts';
 
 /** Takes the place of the address in a counter that all addresses share. */
@@ -26,7 +26,7 @@ const allAddresses = 'all addresses';
  * @throws {LockstepError} `rate-limited` if a rate is exceeded.
  */
 export function chargeNamespaceRates(
-  host: Host,
+  runtime: Runtime,
   request: Pick<ApiRequest, 'path' | 'token' | 'remoteAddress'>,
   scope: Scope,
   { nowMs, isRevocation }: { readonly nowMs: number | undefined; readonly isRevocation: boolean },
@@ -34,16 +34,16 @@ export function chargeNamespaceRates(
   const { path, remoteAddress } = request;
   let client: { readonly home: NamespaceId | undefined } | undefined;
   // Start with the innermost namespace, so that the requests that it refuses do not use up the rate of its ancestors.
-  for (const { id, path: namespacePath, rate } of listRateQuotas(host, scope)) {
+  for (const { id, path: namespacePath, rate } of listRateQuotas(runtime, scope)) {
     const count = (subject: string, perSecond: number, address: string): void => {
       const message = `namespace "${namespacePath}" has reached its quota max_requests_per_second (${rate}) for ${subject}; try again shortly`;
       const name = `${id} ${subject}`;
       const limit = { name, milliRate: perSecond * 1_000, intervalSeconds: 1, blockSeconds: 0, message };
-      host.rateLimits.count(limit, { path, remoteAddress: address });
+      runtime.rateLimits.count(limit, { path, remoteAddress: address });
     };
-    client ??= { home: nowMs === undefined ? undefined : findClientNamespace(host, request, scope, nowMs) };
+    client ??= { home: nowMs === undefined ? undefined : findClientNamespace(runtime, request, scope, nowMs) };
     if (client.home !== undefined) {
-      const isEviction = isRevocation && client.home !== id && isWithin(readScope(host, id), client.home);
+      const isEviction = isRevocation && client.home !== id && isWithin(readScope(runtime, id), client.home);
       count(isEviction ? 'revocations by an ancestor' : 'authenticated requests', rate, allAddresses);
     } else {
       // Count the address first, so that its excess does not use up the rate of other addresses.
@@ -58,15 +58,15 @@ export function chargeNamespaceRates(
  * some access to `scope`. A wrapping token does not qualify, because anyone can obtain one from a public route.
  */
 function findClientNamespace(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   request: Pick<ApiRequest, 'token' | 'remoteAddress'>,
   scope: Scope,
   nowMs: number,
 ): NamespaceId | undefined {
-  const token = request.token === undefined ? undefined : findValidToken(host, request.token, nowMs);
+  const token = request.token === undefined ? undefined : findValidToken(runtime, request.token, nowMs);
   if (token === undefined || token.policies.includes(responseWrappingPolicyName)) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
-  const acl = resolvePermissions(host, token, scope)?.acl;
+  const acl = resolvePermissions(runtime, token, scope)?.acl;
   const home = getTokenNamespace(token);
   return acl !== undefined && (home === scope.id || acl.grantsBelow('')) ? home : undefined;
 }
@@ -82,8 +82,8 @@ export function expectWithinQuotas(
 }
 
 /** Throws `rate-limited` unless the namespace has room for a wrapped response. */
-export function requireRoomForWrapping(host: Pick<StateReader, 'state'>, scope: Scope): void {
-  const state = host.state(clusterMounts.namespace);
+export function requireRoomForWrapping(runtime: Pick<StateReader, 'state'>, scope: Scope): void {
+  const state = runtime.state(clusterMounts.namespace);
   for (const id of listEnclosingTenants(scope)) {
     const { path = '', quota } = readNamespace(state, id) ?? {};
     if (quota === undefined) continue;

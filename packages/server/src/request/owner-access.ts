@@ -7,35 +7,35 @@ import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { findNeedObstacle } from '@lockstep/service/allows-need';
 import type { DelegatedAccess } from '@lockstep/service/needs';
 import type { PermissionSource } from './authenticate.ts';
-import type { MountRouter } from './host-interfaces.ts';
+import type { MountRouter } from './runtime-interfaces.ts';
 import { canonicalizeRequestTarget } from './pipeline/1-resolve/canonicalize.ts';
 import { resolveMount } from './resolve-mount.ts';
 import type { Scope } from './scope.ts';
 
 /** Returns a function that reports whether the group `owner` has some access without constraints. */
 export function createOwnerCheck(
-  host: MountRouter & PermissionSource,
+  runtime: MountRouter & PermissionSource,
   scope: Scope,
   owner: string,
 ): (access: DelegatedAccess) => boolean {
-  const acl = findGroupAcl(host, scope, owner);
+  const acl = findGroupAcl(runtime, scope, owner);
   return (access) =>
     typeof acl !== 'string' &&
-    findNeedObstacle(acl, resolveTarget(host, scope, access), access.capability) === undefined;
+    findNeedObstacle(acl, resolveTarget(runtime, scope, access), access.capability) === undefined;
 }
 
 /**
  * Returns what every member has through a group and its parents, or a clause that says why that is unknown. A template that
  * depends on the member grants nothing, and its restrictions apply to every path that it could match.
  */
-export function findGroupAcl(host: PermissionSource, scope: Scope, name: string): Acl | string {
-  const state = host.state(scope.mounts.identity);
+export function findGroupAcl(runtime: PermissionSource, scope: Scope, name: string): Acl | string {
+  const state = runtime.state(scope.mounts.identity);
   const group = findGroupByName(state, name);
   if (group === undefined) return 'which does not exist';
   const groups = [group, ...resolveDescendantGroups(state, [group.id]).groups];
   if (groups.length > effectiveGroupsPerEntityMax) return `which is in more than ${effectiveGroupsPerEntityMax} groups`;
   const policies = [...new Set(groups.flatMap((one) => one.policies))].filter((one) => one !== rootPolicyName).sort();
-  return host.acls.compile(scope.id, host.state(scope.mounts.policy), policies).forIdentity({
+  return runtime.acls.compile(scope.id, runtime.state(scope.mounts.policy), policies).forIdentity({
     entity: undefined,
     groups: groups.map((one) => ({ id: one.id, name: one.name, metadata: toMetadataMap(one.metadata) })),
     isPartial: true,
@@ -44,12 +44,12 @@ export function findGroupAcl(host: PermissionSource, scope: Scope, name: string)
 
 /** Returns a need's path as the ACL sees it in a real request. */
 export function resolveTarget(
-  host: MountRouter,
+  runtime: MountRouter,
   scope: Scope,
   { apiPath: path, capability }: DelegatedAccess,
 ): AclRequestPath {
   const operation = capability === 'update' ? 'write' : capability;
-  const mount = resolveMount(host, scope, operation, path);
+  const mount = resolveMount(runtime, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   if (mount === undefined || found?.kind !== 'found') return { path };
   return canonicalizeRequestTarget({ operation, path, data: {} }, mount.view.path, found.match);

@@ -6,31 +6,31 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getLoginMount, isPlaceAllowed } from '@lockstep/service/places';
 import type { OwnerRecord } from '../apply/services/facts.generated.ts';
 import { findOwnerRecordByGroup, readOwnerRecord } from '../apply/services/records.ts';
-import type { StateReader } from './host-interfaces.ts';
+import type { StateReader } from './runtime-interfaces.ts';
 import type { Scope } from './scope.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
 /** Reports whether a stored service's owner has a record, and its place lies within that record. */
 export function isWithinOwnerRecord(
-  host: Reader,
+  runtime: Reader,
   scope: Scope,
   { definition, loginMount }: { readonly definition: ServiceDefinition; readonly loginMount: string },
 ): boolean {
-  const records = listOwnerRecords(host, scope, definition.owner);
+  const records = listOwnerRecords(runtime, scope, definition.owner);
   // The definition keeps the old path of a mount that has moved.
-  const mountPath = readMountTable(host.state(scope.mounts.system)).byId.get(loginMount)?.path ?? '';
+  const mountPath = readMountTable(runtime.state(scope.mounts.system)).byId.get(loginMount)?.path ?? '';
   return records.length > 0 && records.every((record) => allowsPlace(record, definition.runs_on, mountPath));
 }
 
 /** Returns the group's record. A group without one inherits the records of its nearest ancestors, like their policies. */
-export function listOwnerRecords(host: Reader, scope: Scope, owner: string): readonly OwnerRecord[] {
-  const identities = host.state(scope.mounts.identity);
+export function listOwnerRecords(runtime: Reader, scope: Scope, owner: string): readonly OwnerRecord[] {
+  const identities = runtime.state(scope.mounts.identity);
   const id = findGroupByName(identities, owner)?.id ?? '';
   const groups = new Map([[id, { id, name: owner }]]);
   const records: OwnerRecord[] = [];
   for (const group of groups.values()) {
-    const record = findOwnerRecord(host, scope, group);
+    const record = findOwnerRecord(runtime, scope, group);
     if (record !== undefined) records.push(record);
     // A group with more ancestors cannot own a service.
     else if (groups.size <= effectiveGroupsPerEntityMax)
@@ -41,11 +41,11 @@ export function listOwnerRecords(host: Reader, scope: Scope, owner: string): rea
 
 /** The ID finds the record of a renamed group, and the name finds that of a group that was created again. */
 export function findOwnerRecord(
-  host: Reader,
+  runtime: Reader,
   scope: Scope,
   { id, name }: { readonly id: string; readonly name: string },
 ): OwnerRecord | undefined {
-  const state = host.state(scope.mounts.service);
+  const state = runtime.state(scope.mounts.service);
   return findOwnerRecordByGroup(state, id) ?? readOwnerRecord(state, name);
 }
 

@@ -15,7 +15,7 @@ export interface ReadTime {
   readonly stepMs: number;
 }
 
-/** The Raft log as a `Host` uses it; `Host` documents the methods. A request worker reaches it through the main thread. */
+/** The Raft log as a `Runtime` uses it; `Runtime` documents the methods. A request worker reaches it through the main thread. */
 export interface ReplicatedLog {
   readonly waits: DeadlineTracker;
   readonly listMembers: () => readonly Member[];

@@ -18,11 +18,11 @@ import {
 import { getMountInNamespace, getSiblingMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { rootNamespace, splitMountId, type NamespaceId } from '@lockstep/contract/ids';
 import type { CredentialStore } from '@lockstep/contract/credential-store';
-import type { MountRouter } from './host-interfaces.ts';
+import type { MountRouter } from './runtime-interfaces.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import { getPathAccess, pluginEngines } from '../apply/plugins/engine.ts';
 import { readRunningPlugin } from '../apply/plugins/records.ts';
-import type { FixedPathEngineMount } from './host-features.ts';
+import type { FixedPathEngineMount } from './runtime-features.ts';
 import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
 import type { ResolvedMount } from './resolution.ts';
 
@@ -35,13 +35,13 @@ function getRouteTable(engine: Engine): RouteTable<EngineRoute> {
 
 /** Returns the mount with the longest matching path, or undefined if there is none. */
 export function resolveMount(
-  host: MountRouter,
+  runtime: MountRouter,
   scope: Scope,
   operation: Operation,
   path: string,
 ): ResolvedMount | undefined {
   const target = `${path}/`;
-  const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
+  const candidates = runtime.features.mounts.filter((mount) => target.startsWith(mount.path));
   const first = (kind: 'found' | 'other-operations'): FixedPathEngineMount | undefined =>
     candidates.find(
       (mount) => getRouteTable(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind,
@@ -49,13 +49,13 @@ export function resolveMount(
   const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
   if (found !== undefined)
     return {
-      ...toResolvedMount(createBuiltInView(host, scope, found), found.engine, path),
+      ...toResolvedMount(createBuiltInView(runtime, scope, found), found.engine, path),
       isNamespaced: found.isNamespaced === true,
     };
-  const mount = findMountByPath(getRoutingState(host, scope.mounts), path);
+  const mount = findMountByPath(getRoutingState(runtime, scope.mounts), path);
   if (mount === undefined) return undefined;
   if (mount.plugin !== undefined) {
-    const state = ignoreConflicts(host.state(mount.view.id), 'the leader checks the special paths again');
+    const state = ignoreConflicts(runtime.state(mount.view.id), 'the leader checks the special paths again');
     const access = getPathAccess(
       readRunningPlugin(state),
       getPluginPath(operation, path.slice(mount.view.path.length)),
@@ -73,14 +73,14 @@ export function getPluginPath(operation: Operation, relativePath: string): strin
 
 /** Lists a namespace's mounts with the routes that it may use. Engines that share a path appear in routing order. */
 export function listMountedEngines(
-  host: MountRouter,
+  runtime: MountRouter,
   scope: Scope,
 ): readonly { readonly path: string; readonly engine: Engine }[] {
-  const mounted = readMountTable(host.state(scope.mounts.system)).mounts.map((mount) => ({
+  const mounted = readMountTable(runtime.state(scope.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
     engine: findEngine({ class: getMountClass(mount), kind: getEngineKind(mount) }),
   }));
-  const builtIn = host.features.mounts.map(({ path, engine, isNamespaced }) => ({
+  const builtIn = runtime.features.mounts.map(({ path, engine, isNamespaced }) => ({
     path,
     engine:
       scope.id === rootNamespace || isNamespaced === true
@@ -90,8 +90,9 @@ export function listMountedEngines(
   return [...builtIn, ...mounted].flatMap(({ path, engine }) => (engine === undefined ? [] : [{ path, engine }]));
 }
 
-function createBuiltInView(host: MountRouter, scope: Scope, mount: FixedPathEngineMount): MountView {
-  const token = mount.engine === host.tokenEngine ? readTokenMount(getRoutingState(host, scope.mounts)) : undefined;
+function createBuiltInView(runtime: MountRouter, scope: Scope, mount: FixedPathEngineMount): MountView {
+  const token =
+    mount.engine === runtime.tokenEngine ? readTokenMount(getRoutingState(runtime, scope.mounts)) : undefined;
   return {
     id: getMountInNamespace(mount.id, scope.id),
     namespace: scope.id,
@@ -129,12 +130,12 @@ export function findMountedEngine(
 
 /** Like {@link findMountedEngine}, but the engine of a plugin can also renew and revoke. */
 export function findIssuingEngine(
-  host: Pick<MountRouter, 'features'>,
+  runtime: Pick<MountRouter, 'features'>,
   ...mountId: Parameters<typeof findMountedEngine>
 ): ReturnType<typeof findMountedEngine> {
   const mount = findMountedEngine(...mountId);
   if (mount?.plugin === undefined) return mount;
-  return { ...mount, engine: { ...mount.engine, ...host.features.plugins.credentialHandlers[mount.class] } };
+  return { ...mount, engine: { ...mount.engine, ...runtime.features.plugins.credentialHandlers[mount.class] } };
 }
 
 /**
@@ -142,14 +143,14 @@ export function findIssuingEngine(
  * with a job handler.
  */
 export function findEngineForScheduledJob(
-  host: MountRouter,
+  runtime: MountRouter,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
   const { namespace, localId } = splitMountId(id);
-  const builtIn = host.features.mounts.find((mount) => mount.id === localId && mount.engine.due !== undefined);
-  if (builtIn === undefined) return findMountedEngine(host.state(getSiblingMounts(id).system), id);
-  if (!isNamespaceLive(host, namespace)) return undefined;
-  return { view: createBuiltInView(host, readScope(host, namespace), builtIn), engine: builtIn.engine };
+  const builtIn = runtime.features.mounts.find((mount) => mount.id === localId && mount.engine.due !== undefined);
+  if (builtIn === undefined) return findMountedEngine(runtime.state(getSiblingMounts(id).system), id);
+  if (!isNamespaceLive(runtime, namespace)) return undefined;
+  return { view: createBuiltInView(runtime, readScope(runtime, namespace), builtIn), engine: builtIn.engine };
 }
 
 /** A mount whose engine stores credentials. */
@@ -161,10 +162,10 @@ export interface CredentialMount {
 const credentialMounts = new WeakMap<MountTable, readonly CredentialMount[]>();
 
 export function listCredentialMounts(
-  host: Pick<MountRouter, 'state'>,
+  runtime: Pick<MountRouter, 'state'>,
   namespace: NamespaceId,
 ): readonly CredentialMount[] {
-  const state = getRoutingState(host, getNamespaceMounts(namespace));
+  const state = getRoutingState(runtime, getNamespaceMounts(namespace));
   const table = readMountTable(state);
   const mounts =
     credentialMounts.get(table) ??

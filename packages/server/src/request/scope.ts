@@ -27,15 +27,15 @@ export type MaybeScopedRequest = ApiRequest & { readonly scope?: Scope };
 type HostState = { readonly state: (mount: MountId) => ReadableState };
 
 /** Returns the scope of a namespace, even while it is locked or being deleted. Returns undefined once it is removed. */
-export function findScope(host: HostState, id: NamespaceId): Scope | undefined {
+export function findScope(runtime: HostState, id: NamespaceId): Scope | undefined {
   if (id === rootNamespace) return rootScope;
-  const record = readNamespace(host.state(clusterMounts.namespace), id);
+  const record = readNamespace(runtime.state(clusterMounts.namespace), id);
   return record === undefined ? undefined : getRecordScope(record);
 }
 
 /** Like {@link findScope}, but throws `not-found` if the namespace is removed. */
-export function readScope(host: HostState, id: NamespaceId): Scope {
-  const scope = findScope(host, id);
+export function readScope(runtime: HostState, id: NamespaceId): Scope {
+  const scope = findScope(runtime, id);
   if (scope === undefined)
     throw new LockstepError('not-found', 'namespace not found', { subcode: 'unknown-namespace' });
   return scope;
@@ -53,9 +53,9 @@ export function getRecordScope(record: Namespace): Scope {
 }
 
 /** Reports whether a namespace exists and its deletion has not started. */
-export function isNamespaceLive(host: HostState, id: NamespaceId): boolean {
+export function isNamespaceLive(runtime: HostState, id: NamespaceId): boolean {
   if (id === rootNamespace) return true;
-  const record = readNamespace(host.state(clusterMounts.namespace), id);
+  const record = readNamespace(runtime.state(clusterMounts.namespace), id);
   return record !== undefined && record.deletion === undefined;
 }
 
@@ -72,12 +72,12 @@ export interface LockExemptions {
  * @throws {LockstepError} `not-found` if it is being deleted, or `namespace-locked` if it or an ancestor is locked.
  */
 export function requireAvailableScope(
-  host: HostState,
+  runtime: HostState,
   scope: NamespaceView,
   { ignoresOwnLock = false, ignoresLocksBelow }: LockExemptions = {},
 ): void {
   if (scope.id === rootNamespace) return;
-  const state = host.state(clusterMounts.namespace);
+  const state = runtime.state(clusterMounts.namespace);
   for (const id of [...scope.ancestors.slice(1), scope.id]) {
     const record = readNamespace(state, id);
     if (record === undefined || record.deletion !== undefined)
@@ -96,9 +96,9 @@ export function requireAvailableScope(
 }
 
 /** Returns the state that holds a namespace's mount table, for looking up a mount without depending on the whole table. */
-export function getRoutingState(host: HostState, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
+export function getRoutingState(runtime: HostState, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
   return ignoreConflicts(
-    host.state(system),
+    runtime.state(system),
     'the table is one key, so a change of any mount would rerun every request',
   );
 }
@@ -127,8 +127,8 @@ export function getTenantId({ id, ancestors }: NamespaceView): NamespaceId {
 }
 
 /** Like {@link getTenantId}, for a namespace that may have been removed. */
-export function findTenantId(host: HostState, id: NamespaceId): NamespaceId {
-  const scope = findScope(host, id);
+export function findTenantId(runtime: HostState, id: NamespaceId): NamespaceId {
+  const scope = findScope(runtime, id);
   return scope === undefined ? id : getTenantId(scope);
 }
 
@@ -144,9 +144,9 @@ export interface NamespaceRate {
 }
 
 /** Returns the rate quotas of a namespace and its ancestors, innermost first. */
-export function listRateQuotas(host: HostState, scope: Scope): readonly NamespaceRate[] {
+export function listRateQuotas(runtime: HostState, scope: Scope): readonly NamespaceRate[] {
   return listEnclosingTenants(scope).flatMap((id) => {
-    const { path = '', quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
+    const { path = '', quota } = readNamespace(runtime.state(clusterMounts.namespace), id) ?? {};
     const rate = quota?.requestsPerSecond ?? 0;
     return rate === 0 ? [] : [{ id, path, rate }];
   });

@@ -8,7 +8,7 @@ import type { NamespaceId } from '@lockstep/contract/ids';
 import { deniedServicesKeptMax, serviceDenialsKeptMax, serviceDenialTextLengthMax } from '../limits.ts';
 import type { LoginFailure } from './login/login-failures.ts';
 import type { ScopedRequest } from './scope.ts';
-import { copyText, omitUnrecordedName } from './uses/observed-use.ts';
+import { copyText, omitUnrecordedName } from './inventory/observed-use.ts';
 
 /** A request of a service's token that was denied or found nothing, or a failed login to a service's role. */
 export type RecordedServiceDenial = {

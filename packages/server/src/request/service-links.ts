@@ -9,7 +9,7 @@ import { getServiceIdPath, namePattern } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../apply/services/records.ts';
-import type { StateReader } from './host-interfaces.ts';
+import type { StateReader } from './runtime-interfaces.ts';
 import { isWithinOwnerRecord } from './owner-records.ts';
 import { findScope } from './scope.ts';
 
@@ -19,9 +19,9 @@ type Reader = Pick<StateReader, 'state'>;
  * Returns the links that a new credential of a service inherits. Within an owner record, each link of its place is wrapped
  * in a link to the service. Nothing blocks those, but {@link resolveServiceLinks} unwraps them.
  */
-export function listServiceLinks(host: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
+export function listServiceLinks(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
   const { name, placeLinks } = service;
-  if (placeLinks.length === 0 || !isApproved(host, namespace, service)) return placeLinks;
+  if (placeLinks.length === 0 || !isApproved(runtime, namespace, service)) return placeLinks;
   return placeLinks.map(({ principal, timeMs }) => ({
     ...createLink(derivePrincipal(namespace, 'service', [name, getPlaceId(service), principal].join('@')), timeMs),
     isHandedOver: true,
@@ -29,37 +29,38 @@ export function listServiceLinks(host: Reader, namespace: NamespaceId, service: 
 }
 
 /** Like {@link listServiceLinks}, for the service that has a SPIFFE ID. Any other ID has none. */
-export function listSpiffeIdLinks(host: Reader, namespace: NamespaceId, spiffeId: string): readonly Link[] {
+export function listSpiffeIdLinks(runtime: Reader, namespace: NamespaceId, spiffeId: string): readonly Link[] {
   const name = spiffeId.slice(spiffeId.lastIndexOf('/') + 1);
   if (!spiffeId.endsWith(getServiceIdPath(name)) || !namePattern.test(name)) return [];
-  const service = findService(host, namespace, name);
+  const service = findService(runtime, namespace, name);
   if (service === undefined) return [];
   const { spiffe }: ServiceDelivery = JSON.parse(service.deliveryJson);
-  return spiffe?.id === spiffeId ? listServiceLinks(host, namespace, service) : [];
+  return spiffe?.id === spiffeId ? listServiceLinks(runtime, namespace, service) : [];
 }
 
 /** Unwraps the links of each place that its service has left, or that no owner record covers and nobody has confirmed. */
-export function resolveServiceLinks(host: Reader, links: readonly Link[]): readonly Link[] {
+export function resolveServiceLinks(runtime: Reader, links: readonly Link[]): readonly Link[] {
   return links.map((link) => {
     const wrapped = parseWrappedLink(link);
-    return wrapped !== undefined && hasApprovalEnded(host, wrapped) ? wrapped.link : link;
+    return wrapped !== undefined && hasApprovalEnded(runtime, wrapped) ? wrapped.link : link;
   });
 }
 
 /** Reports whether a containment refuses a link that {@link resolveServiceLinks} would unwrap. */
-export function hasSuspendedServiceLink(host: Reader, links: readonly Link[]): boolean {
+export function hasSuspendedServiceLink(runtime: Reader, links: readonly Link[]): boolean {
   return links.some((link) => {
     const wrapped = parseWrappedLink(link);
     if (wrapped === undefined) return false;
-    return isBlocked(host.state(clusterMounts.token), () => [wrapped.link]) && hasApprovalEnded(host, wrapped);
+    return isBlocked(runtime.state(clusterMounts.token), () => [wrapped.link]) && hasApprovalEnded(runtime, wrapped);
   });
 }
 
-export function isSuspended(host: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
-  const tokens = host.state(clusterMounts.token);
+export function isSuspended(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
+  const tokens = runtime.state(clusterMounts.token);
   // The first test is cheap, and almost always false.
   return (
-    isBlocked(tokens, () => service.placeLinks) && isBlocked(tokens, () => listServiceLinks(host, namespace, service))
+    isBlocked(tokens, () => service.placeLinks) &&
+    isBlocked(tokens, () => listServiceLinks(runtime, namespace, service))
   );
 }
 
@@ -68,8 +69,8 @@ export function listAuthorLinks({ placeLinks, authorLinks }: ServiceRecord): rea
   return [...placeLinks, ...authorLinks];
 }
 
-function findService(host: Reader, namespace: NamespaceId, name: string): ServiceRecord | undefined {
-  return readServiceRecord(host.state(getNamespaceMounts(namespace).service), name);
+function findService(runtime: Reader, namespace: NamespaceId, name: string): ServiceRecord | undefined {
+  return readServiceRecord(runtime.state(getNamespaceMounts(namespace).service), name);
 }
 
 interface WrappedLink {
@@ -86,15 +87,15 @@ function parseWrappedLink(link: Link): WrappedLink | undefined {
   return { namespace: parsed.namespace, name, placeId, link: { ...link, principal: principal.join('@') } };
 }
 
-function hasApprovalEnded(host: Reader, { namespace, name, placeId, link }: WrappedLink): boolean {
-  const service = findService(untrack(host), namespace, name);
+function hasApprovalEnded(runtime: Reader, { namespace, name, placeId, link }: WrappedLink): boolean {
+  const service = findService(untrack(runtime), namespace, name);
   if (service === undefined || getPlaceId(service) !== placeId) return true;
   const isConfirmed = !service.placeLinks.some(({ principal }) => principal === link.principal);
-  return !isConfirmed && !isApproved(host, namespace, service);
+  return !isConfirmed && !isApproved(runtime, namespace, service);
 }
 
-function isApproved(host: Reader, namespace: NamespaceId, { definitionJson, loginMount }: ServiceRecord): boolean {
-  const reader = untrack(host);
+function isApproved(runtime: Reader, namespace: NamespaceId, { definitionJson, loginMount }: ServiceRecord): boolean {
+  const reader = untrack(runtime);
   const scope = findScope(reader, namespace);
   return (
     scope !== undefined && isWithinOwnerRecord(reader, scope, { definition: JSON.parse(definitionJson), loginMount })
@@ -104,6 +105,7 @@ function isApproved(host: Reader, namespace: NamespaceId, { definitionJson, logi
 /** A move or a successor has another ID, and a confirmation keeps it. */
 const getPlaceId = ({ movedMs, createdMs }: ServiceRecord): string => (movedMs || createdMs).toString(36);
 
-const untrack = (host: Reader): Reader => ({
-  state: (mount) => ignoreConflicts(host.state(mount), 'each use of a credential resolves its link to a service again'),
+const untrack = (runtime: Reader): Reader => ({
+  state: (mount) =>
+    ignoreConflicts(runtime.state(mount), 'each use of a credential resolves its link to a service again'),
 });

@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { ApiRequest } from './api-request.ts';
-import type { TokenVerifier } from './host-interfaces.ts';
+import type { TokenVerifier } from './runtime-interfaces.ts';
 
 /** The route that starts, extends and ends a session. */
 export const sessionPath = 'sys/console/session';
@@ -32,13 +32,13 @@ export function sealSessionCookie(
 
 /** Returns the token of a session credential, if the cookie has not expired and the token and its ancestors are valid. */
 export function openSessionCookie(
-  host: Encryptor,
+  runtime: Encryptor,
   tokens: ReadableState,
   presented: Secret,
   nowMs: number,
 ): Token | undefined {
-  const [expiresMs, id, accessor] = decrypt(host, presented).split(' ');
-  if (id === undefined || nowMs + host.time.offsetMs >= Number(expiresMs)) return undefined;
+  const [expiresMs, id, accessor] = decrypt(runtime, presented).split(' ');
+  if (id === undefined || nowMs + runtime.time.offsetMs >= Number(expiresMs)) return undefined;
   const token = readTokenRecord(tokens, id);
   // The accessor distinguishes the token from a later one with the same custom ID.
   return token?.accessor === accessor ? keepIfAlive(tokens, token, nowMs) : undefined;

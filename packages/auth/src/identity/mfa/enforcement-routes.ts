@@ -8,7 +8,7 @@ import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
 import { readEntity, readGroup } from '../read-identity.ts';
 import { rejectAncestorMembers } from './ancestor-members.ts';
 import { mfaEnforcementsMax, mfaMethodsMax, mfaNameLengthMax, mfaTargetsMax } from './limits.ts';
-import type { MfaEngineHost } from './mfa-host.ts';
+import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, type NamespaceMfaConfig } from './namespaces.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -32,7 +32,7 @@ const enforcementFields = {
 };
 type EnforcementInput = FieldValues<typeof enforcementFields>;
 
-export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+export function createEnforcementRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
     route({
       operation: 'list',
@@ -40,7 +40,7 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
       summary: 'List the login enforcements',
       fields: {},
       handle: (call) => {
-        const [config] = host.readConfigs(call);
+        const [config] = runtime.readConfigs(call);
         const info = Object.fromEntries(config.enforcements.map((one) => [one.name, formatEnforcement(config, one)]));
         return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
       },
@@ -51,7 +51,7 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
       summary: 'Read a login enforcement',
       fields: nameField,
       handle: (call, { name }) => {
-        const [config] = host.readConfigs(call);
+        const [config] = runtime.readConfigs(call);
         const found = config.enforcements.find((one) => one.name === name);
         return { reply: found === undefined ? {} : { data: formatEnforcement(config, found) } };
       },
@@ -71,7 +71,7 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
           identity_entity_ids: offerChoicesFrom('/identity/entity/id'),
         },
       },
-      handle: (call, input) => writeEnforcement(host, call, input),
+      handle: (call, input) => writeEnforcement(runtime, call, input),
     }),
     route({
       operation: 'delete',
@@ -79,7 +79,7 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
       summary: 'Delete a login enforcement',
       fields: nameField,
       handle: (call, { name }) => {
-        const found = host.readConfigs(call)[0].enforcements.find((one) => one.name === name);
+        const found = runtime.readConfigs(call)[0].enforcements.find((one) => one.name === name);
         return { facts: found === undefined ? [] : [{ type: 'mfaEnforcementRemoved', id: found.id }], reply: {} };
       },
     }),
@@ -88,12 +88,12 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
 
 /** Creates or updates an enforcement. As in Vault, an omitted list keeps its value. */
 async function writeEnforcement(
-  host: MfaEngineHost,
+  runtime: MfaEngineRuntime,
   call: Call,
   input: EnforcementInput,
 ): Promise<Decision<IdentityFact>> {
-  validateEnforcement(host, call, input);
-  const [{ enforcements }] = host.readConfigs(call);
+  validateEnforcement(runtime, call, input);
+  const [{ enforcements }] = runtime.readConfigs(call);
   const before = enforcements.find(({ name }) => name === input.name);
   const enforcement: MfaEnforcement = {
     id: before?.id ?? generateUuid(call.random),
@@ -124,18 +124,18 @@ async function writeEnforcement(
 }
 
 /** Rejects a target that does not exist, because a misspelled one would silently leave logins without MFA. */
-function validateEnforcement(host: MfaEngineHost, call: Call, input: EnforcementInput): void {
+function validateEnforcement(runtime: MfaEngineRuntime, call: Call, input: EnforcementInput): void {
   if (!/^\w(?:[\w.-]*\w)?$/.test(input.name))
     throw fieldError('name', 'may contain letters, digits, "_", and between them "." and "-"');
   if (input.mfa_method_ids.length === 0) throw fieldError('mfa_method_ids', 'must not be empty');
-  const configs = host.readConfigs(call);
+  const configs = runtime.readConfigs(call);
   const requireAll = (field: Exclude<keyof EnforcementInput, 'name'>, exists: (value: string) => boolean): void => {
     const unknown = input[field]?.find((value) => !exists(value));
     if (unknown !== undefined) throw fieldError(field, `contains "${unknown}", which does not exist`);
   };
   requireAll('mfa_method_ids', (id) => findMfaMethod(configs, id) !== undefined);
   requireAll('auth_method_accessors', (accessor) => call.cluster.loginMount(accessor) !== undefined);
-  requireAll('auth_method_types', (type) => host.hasAuthType(call, type));
+  requireAll('auth_method_types', (type) => runtime.hasAuthType(call, type));
   requireAll('identity_group_ids', (id) => readGroup(call.state, id) !== undefined);
   requireAll('identity_entity_ids', (id) => readEntity(call.state, id) !== undefined);
   const { auth_method_accessors, auth_method_types, identity_group_ids, identity_entity_ids } = input;

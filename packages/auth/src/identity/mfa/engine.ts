@@ -4,17 +4,17 @@ import { defineEngine, type Engine } from '@lockstep/contract/engine';
 import { type IdentityFact, identityFacts } from '../facts.generated.ts';
 import { applyIdentityFact } from '../apply.ts';
 import { createEnforcementRoutes } from './enforcement-routes.ts';
-import type { MfaEngineHost } from './mfa-host.ts';
+import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { createMethodRoutes } from './method-routes.ts';
 import { createSecretRoutes } from './secret-routes.ts';
 
 /** Creates the routes of `identity/mfa/`. Serve them with the state of the identity mount. */
-export function createMfaEngine(host: MfaEngineHost): Engine {
+export function createMfaEngine(runtime: MfaEngineRuntime): Engine {
   return defineEngine<IdentityFact>({
     kind: 'identity',
     description: 'login MFA',
     facts: identityFacts,
-    routes: [...createMethodRoutes(host), ...createSecretRoutes(host), ...createEnforcementRoutes(host)],
+    routes: [...createMethodRoutes(runtime), ...createSecretRoutes(runtime), ...createEnforcementRoutes(runtime)],
     apply: applyIdentityFact,
   });
 }

@@ -7,7 +7,7 @@ import { readBackFrom } from '@lockstep/contract/form-hints';
 import { barcodePixelsMax, totpNameLengthMax, totpSecretBytesMax } from '@lockstep/otp/limits';
 import type { IdentityFact, MfaMethod } from '../facts.generated.ts';
 import { defaultMfaAttemptsMax, mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
-import type { MfaEngineHost } from './mfa-host.ts';
+import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, listMfaMethods, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
 import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
 
@@ -42,15 +42,15 @@ export const totpMethodFields = {
 const methodFields = { ...idField, ...totpMethodFields };
 type MethodInput = FieldValues<typeof methodFields>;
 
-export function createMethodRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
-    ...['mfa/method', 'mfa/method/totp'].flatMap((path) => createReadRoutes(host, path)),
+    ...['mfa/method', 'mfa/method/totp'].flatMap((path) => createReadRoutes(runtime, path)),
     route({
       operation: 'write',
       path: 'mfa/method/totp',
       summary: 'Create a TOTP method, or update the one with this name',
       fields: totpMethodFields,
-      handle: (call, input) => writeMethod(call, host.readConfigs(call), { ...input, method_id: '' }),
+      handle: (call, input) => writeMethod(call, runtime.readConfigs(call), { ...input, method_id: '' }),
     }),
     route({
       operation: 'write',
@@ -62,7 +62,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
         common: ['issuer', 'method_name'],
         properties: { method_name: readBackFrom('name') },
       },
-      handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
+      handle: (call, input) => writeMethod(call, runtime.readConfigs(call), input),
     }),
     route({
       operation: 'write',
@@ -74,7 +74,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       handle: (call, input) => {
         if (!/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(input.method_id))
           throw fieldError('method_id', 'must be a UUID in lower case');
-        return { ...storeMethod(host.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
+        return { ...storeMethod(runtime.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
       },
     }),
     route({
@@ -82,13 +82,13 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       path: 'mfa/method/totp/:method_id',
       summary: 'Delete a TOTP method that no enforcement uses',
       fields: idField,
-      handle: (call, input) => deleteMethod(host.readConfigs(call), input.method_id),
+      handle: (call, input) => deleteMethod(runtime.readConfigs(call), input.method_id),
     }),
     ...['duo', 'okta', 'pingid'].flatMap(createUnsupportedTypeRoutes),
   ];
 }
 
-function createReadRoutes(host: MfaEngineHost, path: string): readonly Route<IdentityFact>[] {
+function createReadRoutes(runtime: MfaEngineRuntime, path: string): readonly Route<IdentityFact>[] {
   return [
     route({
       operation: 'list',
@@ -96,7 +96,7 @@ function createReadRoutes(host: MfaEngineHost, path: string): readonly Route<Ide
       summary: 'List the MFA methods',
       fields: {},
       handle: (call) => {
-        const methods = listMfaMethods(host.readConfigs(call));
+        const methods = listMfaMethods(runtime.readConfigs(call));
         const info = Object.fromEntries(methods.map((method) => [method.id, formatMethod(method)]));
         return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
       },
@@ -108,7 +108,7 @@ function createReadRoutes(host: MfaEngineHost, path: string): readonly Route<Ide
       summary: 'Read an MFA method',
       fields: idField,
       handle: (call, input) => {
-        const method = findMfaMethod(host.readConfigs(call), input.method_id);
+        const method = findMfaMethod(runtime.readConfigs(call), input.method_id);
         return { reply: method === undefined ? {} : { data: formatMethod(method) } };
       },
     }),

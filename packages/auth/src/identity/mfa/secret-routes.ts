@@ -16,7 +16,7 @@ import { buildOtpauthUrl, type TotpParameters } from '@lockstep/otp/totp';
 import type { IdentityFact, MfaMethod, MfaSecret } from '../facts.generated.ts';
 import { readEntity } from '../read-identity.ts';
 import { mfaNameLengthMax } from './limits.ts';
-import type { MfaEngineHost } from './mfa-host.ts';
+import type { MfaEngineRuntime } from './mfa-runtime.ts';
 import { findMfaMethod, listMfaMethods } from './namespaces.ts';
 import { readMfaSecrets } from './records.ts';
 import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
@@ -48,7 +48,7 @@ interface Enrollment {
   readonly cleanup: readonly IdentityFact[];
 }
 
-export function createSecretRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
+export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
     route({
       operation: 'write',
@@ -59,7 +59,7 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
         const entityId = call.caller?.entityId ?? '';
         if (entityId === '')
           throw new LockstepError('invalid-input', 'the token has no entity; log in with an auth method first');
-        return generateSecret(call, readEnrollment(host, call, { ...input, entity_id: entityId }));
+        return generateSecret(call, readEnrollment(runtime, call, { ...input, entity_id: entityId }));
       },
     }),
     route({
@@ -67,7 +67,7 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
       path: 'mfa/method/totp/admin-generate',
       summary: 'Generate a TOTP secret for an entity',
       fields: enrollmentFields,
-      handle: (call, input) => generateSecret(call, readEnrollment(host, call, input)),
+      handle: (call, input) => generateSecret(call, readEnrollment(runtime, call, input)),
     }),
     route({
       operation: 'write',
@@ -76,7 +76,7 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
       summary: "Import an entity's TOTP secret from another server",
       needsSudo: true,
       fields: importFields,
-      handle: (call, input) => importSecret(call, readEnrollment(host, call, input), input),
+      handle: (call, input) => importSecret(call, readEnrollment(runtime, call, input), input),
     }),
     route({
       operation: 'write',
@@ -85,7 +85,7 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
       allowedWhenDiskFull: true,
       fields: enrollmentFields,
       handle: (call, input) => {
-        const { entityId, method, secret, cleanup } = readEnrollment(host, call, input);
+        const { entityId, method, secret, cleanup } = readEnrollment(runtime, call, input);
         const removal = { type: 'mfaSecretRemoved', entityId, methodId: method.id } as const;
         return { facts: secret === undefined ? cleanup : [...cleanup, removal], reply: {} };
       },
@@ -93,9 +93,13 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
   ];
 }
 
-function readEnrollment(host: MfaEngineHost, call: Call, input: FieldValues<typeof enrollmentFields>): Enrollment {
+function readEnrollment(
+  runtime: MfaEngineRuntime,
+  call: Call,
+  input: FieldValues<typeof enrollmentFields>,
+): Enrollment {
   const { method_id: methodId, entity_id: entityId } = input;
-  const configs = host.readConfigs(call);
+  const configs = runtime.readConfigs(call);
   const method = findMfaMethod(configs, methodId);
   if (method === undefined)
     throw new LockstepError('invalid-input', `configuration for method ID "${methodId}" does not exist`);

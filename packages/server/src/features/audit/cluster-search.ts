@@ -5,7 +5,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { memberAuditSearchTimeoutMs } from '../../limits.ts';
-import { auditSearchTopic, formatFailedNode, type MemberQueries } from '../cluster/member-queries.ts';
+import { auditSearchTopic, formatFailedNode, type MemberQueries } from '../../background/member-queries.ts';
 import { mergeAuditPages } from './merge-pages.ts';
 import type { NodeAuditSearcher, AuditSearchRequestToNode, AuditSearchResponseFromNode } from './node-search.ts';
 

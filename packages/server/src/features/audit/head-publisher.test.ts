@@ -19,7 +19,7 @@ test('publishes each new head once, retries after an unknown outcome, and publis
   };
   const publisher = new AuditChainHeadPublisher({
     devices: { heads: () => [{ ...head, sequence }], sync: () => Promise.resolve() },
-    host: {
+    runtime: {
       factVersion: 1,
       restoredIndex: 0,
       record: (transaction) => {

@@ -2,12 +2,12 @@ import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { auditHashPublishIntervalMs, requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 
 export interface AuditChainHeadPublisherOptions {
   readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;
-  readonly host: Pick<LogWriter, 'record' | 'factVersion' | 'restoredIndex'>;
+  readonly runtime: Pick<LogWriter, 'record' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
   readonly nodeName: string;
@@ -62,13 +62,13 @@ export class AuditChainHeadPublisher {
   }
 
   async #publish(): Promise<void> {
-    const { devices, host, node, nodeName } = this.#options;
+    const { devices, runtime, node, nodeName } = this.#options;
     const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#published.get(run) ?? 0));
     if (heads.length === 0) return;
     // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
     if (!this.#options.isReady()) return;
-    const { factVersion, restoredIndex } = host;
+    const { factVersion, restoredIndex } = runtime;
     const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs, nodeName };
     });
@@ -76,7 +76,7 @@ export class AuditChainHeadPublisher {
     const facts = [{ mount: clusterMounts.audit, factVersion, fact }];
     const transaction = encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     const recordOptions = { allowedWhenDiskFull: false };
-    const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, recordOptions);
+    const { kind } = await runtime.record(transaction, performance.now() + requestDeadlineMs, recordOptions);
     if (kind !== 'applied') return;
     const open = new Set(devices.heads().map(({ run }) => run));
     this.#published = new Map([...this.#published, ...heads.map(({ run, sequence }) => [run, sequence] as const)]);

@@ -13,7 +13,7 @@ import {
   auditSearchPageSizeMax,
   tenantAuditSearchesMax,
 } from '../../limits.ts';
-import type { MountRouter } from '../../request/host-interfaces.ts';
+import type { MountRouter } from '../../request/runtime-interfaces.ts';
 import { resolveKvPath } from '../../request/kv-path.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { getCallScope, getTenantId } from '../../request/scope.ts';
@@ -102,11 +102,11 @@ export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: A
 /** Adds `data/` to the short form of a KV path or pattern. `namespace` is relative to the call's. */
 export type AuditPathResolver = (call: Call, namespace: string, path: string) => string;
 
-export function createAuditPathResolver(host: MountRouter): AuditPathResolver {
+export function createAuditPathResolver(runtime: MountRouter): AuditPathResolver {
   return (call, namespace, given) => {
-    const searched = descendByPath(host, getCallScope(call), namespace.replace(/^\/+/, '')).scope;
-    const { scope, path } = descendByPath(host, searched, given);
-    const { apiPath, secret } = resolveKvPath(host, scope, path);
+    const searched = descendByPath(runtime, getCallScope(call), namespace.replace(/^\/+/, '')).scope;
+    const { scope, path } = descendByPath(runtime, searched, given);
+    const { apiPath, secret } = resolveKvPath(runtime, scope, path);
     // These patterns already match `data/`.
     if (secret === undefined || /^(?:\+\/|(?:data|metadata)?\*$)/.test(secret.name)) return given;
     return given.slice(0, given.length - path.length) + apiPath;

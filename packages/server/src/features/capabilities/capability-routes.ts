@@ -26,7 +26,7 @@ import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
 import { resolvePermissions, findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
-import type { Authorizer, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { Authorizer, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
@@ -39,7 +39,7 @@ const pathFields = {
 type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
 
 /** Returns the read-only routes that report a token's capabilities and explain denied requests. */
-export function capabilityRoutes(host: Authorizer): Engine {
+export function capabilityRoutes(runtime: Authorizer): Engine {
   return defineEngine<never>({
     kind: 'capabilities',
     description: 'token capabilities',
@@ -51,13 +51,13 @@ export function capabilityRoutes(host: Authorizer): Engine {
     standby: { ordinaryWrites: ['*'] },
     routes: [
       ...allowInNamespaces([
-        ...capabilityQueryRoutes(host),
-        ...aclInspectionRoutes(host),
-        ...apiDescriptionRoutes(host),
-        createSecretRotationsRoute(host),
+        ...capabilityQueryRoutes(runtime),
+        ...aclInspectionRoutes(runtime),
+        ...apiDescriptionRoutes(runtime),
+        createSecretRotationsRoute(runtime),
       ]),
-      ...readOnlySysRoutes(host),
-      createMountConditionsRoute(host),
+      ...readOnlySysRoutes(runtime),
+      createMountConditionsRoute(runtime),
     ],
     apply: neverRecorded,
   });
@@ -65,7 +65,7 @@ export function capabilityRoutes(host: Authorizer): Engine {
 
 const route = createRouteFactory<never>();
 
-function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
+function capabilityQueryRoutes(runtime: Authorizer): readonly Route<never>[] {
   return [
     route({
       operation: 'write',
@@ -76,7 +76,7 @@ function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
         token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
       },
       handle: async (call, fields) => ({
-        reply: await buildCapabilitiesReply(host, call, requireCallerToken(host, call), fields),
+        reply: await buildCapabilitiesReply(runtime, call, requireCallerToken(runtime, call), fields),
       }),
     }),
     route({
@@ -85,11 +85,11 @@ function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
       summary: 'Read the capabilities of a token on the given paths',
       fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
       handle: async (call, fields) => {
-        const token = findValidTokenInField(host, fields.token, call.now);
-        const home = token === undefined ? undefined : findScope(host, getTokenNamespace(token));
+        const token = findValidTokenInField(runtime, fields.token, call.now);
+        const home = token === undefined ? undefined : findScope(runtime, getTokenNamespace(token));
         if (token === undefined || home === undefined || !isWithin(home, call.namespace.id))
           throw new LockstepError('invalid-input', 'invalid token');
-        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
+        return { reply: await buildCapabilitiesReply(runtime, call, token, fields) };
       },
     }),
     route({
@@ -100,19 +100,19 @@ function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
       handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
         const token = findTokenByAccessor(
-          host.state(clusterMounts.token),
+          runtime.state(clusterMounts.token),
           call.namespace.id,
           fields.accessor,
           call.now,
         );
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
-        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
+        return { reply: await buildCapabilitiesReply(runtime, call, token, fields) };
       },
     }),
   ];
 }
 
-function aclInspectionRoutes(host: Authorizer): readonly Route<never>[] {
+function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
   return [
     route({
       operation: 'read',
@@ -120,7 +120,7 @@ function aclInspectionRoutes(host: Authorizer): readonly Route<never>[] {
       summary: 'Read the effective ACL of the calling token',
       fields: { wildcards: booleanField({ description: 'Also return the rules that contain +', default: false }) },
       handle: async (call, fields) => {
-        const acl = resolvePermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
+        const acl = resolvePermissions(runtime, requireCallerToken(runtime, call), getCallScope(call))?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl, fields.wildcards) } };
@@ -134,7 +134,7 @@ function aclInspectionRoutes(host: Authorizer): readonly Route<never>[] {
       fields: {
         id: textField({ description: 'Denial id from the error message', required: true, max: denialIdLengthMax }),
       },
-      handle: (call, fields) => ({ reply: { data: explainDenial(host, fields.id, call) } }),
+      handle: (call, fields) => ({ reply: { data: explainDenial(runtime, fields.id, call) } }),
     }),
   ];
 }
@@ -143,15 +143,15 @@ function neverRecorded(): never {
   throw new Error('the capability routes record no facts');
 }
 
-function requireCallerToken(host: TokenVerifier, call: Call): Token {
-  const found = call.presentedToken && findValidToken(host, call.presentedToken, call.now);
+function requireCallerToken(runtime: TokenVerifier, call: Call): Token {
+  const found = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
   if (found === undefined) throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
   return found;
 }
 
 /** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
 async function buildCapabilitiesReply(
-  host: Authorizer,
+  runtime: Authorizer,
   call: Call,
   token: Token,
   { paths, path }: Paths,
@@ -161,10 +161,10 @@ async function buildCapabilitiesReply(
   const from = getCallScope(call);
   const acls = new Map<NamespaceId, Acl | undefined>();
   const capabilities = (item: string): readonly string[] => {
-    const { scope, path: relative } = descendByPath(host, from, item.replace(/^\/+/, ''));
-    const acl = acls.get(scope.id) ?? resolvePermissions(host, token, scope)?.acl;
+    const { scope, path: relative } = descendByPath(runtime, from, item.replace(/^\/+/, ''));
+    const acl = acls.get(scope.id) ?? resolvePermissions(runtime, token, scope)?.acl;
     acls.set(scope.id, acl);
-    return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, scope, relative));
+    return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(runtime, scope, relative));
   };
   const byPath = Object.fromEntries(await mapYielding(requested, (item) => [item, capabilities(item)] as const));
   return { data: requested.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };

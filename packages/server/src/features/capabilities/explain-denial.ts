@@ -10,7 +10,7 @@ import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from '../../request/audit/denials.ts';
 import { type NamespaceGrant, resolvePermissions } from '../../request/authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from '../../request/scope.ts';
-import type { Authorizer, MountRouter } from '../../request/host-interfaces.ts';
+import type { Authorizer, MountRouter } from '../../request/runtime-interfaces.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import { toTemplateIdentity } from '../../request/caller-acl.ts';
 
@@ -18,22 +18,22 @@ import { toTemplateIdentity } from '../../request/caller-acl.ts';
  * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token must
  * belong to the call's namespace or a descendant, because the explanation shows the policies of the token's namespace.
  */
-export function explainDenial(host: Authorizer, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
-  const denial = host.audit.denials.open(id);
-  const home = findScope(host, decodeNamespaceId(denial.tokenNamespace));
+export function explainDenial(runtime: Authorizer, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
+  const denial = runtime.audit.denials.open(id);
+  const home = findScope(runtime, decodeNamespaceId(denial.tokenNamespace));
   if (!isWithin(home ?? rootScope, call.namespace.id)) throw createInvalidDenialIdError();
-  const scope = findScope(host, decodeNamespaceId(denial.namespace));
+  const scope = findScope(runtime, decodeNamespaceId(denial.namespace));
   if (home === undefined || scope === undefined)
     throw new LockstepError('failed-precondition', 'the namespace of this token or request has been deleted');
   // Without the original path, an explanation would be misleading.
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
-  const token = findTokenByAccessor(host.state(clusterMounts.token), home.id, denial.accessor, call.now);
-  const permissions = token === undefined ? undefined : resolvePermissions(host, token, scope);
+  const token = findTokenByAccessor(runtime.state(clusterMounts.token), home.id, denial.accessor, call.now);
+  const permissions = token === undefined ? undefined : resolvePermissions(runtime, token, scope);
   const isEntityInvalid = token !== undefined && permissions === undefined;
   const [own = { scope: home, policies: denial.policies, identity: undefined }, ...others] = permissions?.grants ?? [];
   const explanation = isWithin(scope, home.id)
-    ? explainGrants(host, { denial, scope }, [own, ...others])
+    ? explainGrants(runtime, { denial, scope }, [own, ...others])
     : explainUnreachable(home);
   return {
     ...explanation,
@@ -47,7 +47,7 @@ export function explainDenial(host: Authorizer, id: string, call: Pick<Call, 'no
     accessor: denial.accessor,
     display_name: denial.displayName,
     policies: own.policies,
-    missing_policies: own.policies.filter((name) => !hasPolicy(host.state(home.mounts.policy), name)),
+    missing_policies: own.policies.filter((name) => !hasPolicy(runtime.state(home.mounts.policy), name)),
     token_is_alive: token !== undefined,
   };
 }
@@ -63,11 +63,11 @@ const missingMfaExplanation = {
 
 /** Explains each namespace's policies separately, and reports the reason of the namespace that decides. */
 function explainGrants(
-  host: MountRouter,
+  runtime: MountRouter,
   { denial, scope }: { readonly denial: Denial; readonly scope: Scope },
   grants: readonly [Grant, ...Grant[]],
 ): JsonObject {
-  const { canonicalPath, equivalentPaths = [] } = canonicalizePath(host, scope, denial.path);
+  const { canonicalPath, equivalentPaths = [] } = canonicalizePath(runtime, scope, denial.path);
   // The request's body is not available, so a path that was built from it comes from the denial id.
   const others = denial.equivalentPath === '' ? equivalentPaths : [{ path: denial.equivalentPath }, ...equivalentPaths];
   const explain = (grant: Grant): AccessExplanation & { readonly namespace: string } => {
@@ -77,7 +77,7 @@ function explainGrants(
       canonicalPath: canonicalPath && prefix.toLowerCase() + canonicalPath,
       equivalentPaths: others.map(({ path }) => ({ path: prefix + path })),
     };
-    const policies = readPolicies(host.state(grant.scope.mounts.policy), grant.policies);
+    const policies = readPolicies(runtime.state(grant.scope.mounts.policy), grant.policies);
     const identity = grant.identity === undefined ? emptyIdentity : toTemplateIdentity(grant.identity);
     const required = { ...denial, ...target, given: undefined, brokenThen: denial.broken };
     const explanation = explainAccess(required, { policies, identity });

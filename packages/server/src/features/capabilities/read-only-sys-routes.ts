@@ -7,7 +7,7 @@ import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { keysPerUsageCountBatch } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { type Scope, getCallScope } from '../../request/scope.ts';
 
 const route = createBuiltInRouteFactory<never>();
@@ -26,7 +26,7 @@ const counters = [
 ] as const;
 
 /** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
-export function readOnlySysRoutes(host: StateReader): readonly Route<never>[] {
+export function readOnlySysRoutes(runtime: StateReader): readonly Route<never>[] {
   return [
     ...counters.map(({ path, name, locate }) =>
       route({
@@ -37,7 +37,7 @@ export function readOnlySysRoutes(host: StateReader): readonly Route<never>[] {
         fields: {},
         handle: async (call) => {
           const { mount, prefix } = locate(getCallScope(call));
-          const total = await countKeys(host.state(mount), prefix, call.signal);
+          const total = await countKeys(runtime.state(mount), prefix, call.signal);
           return { reply: { data: { counters: { [name]: { total } } } } };
         },
       }),

@@ -5,7 +5,7 @@ import { getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
 import { isTokenIssuanceGroup, listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { findScope } from '../../request/scope.ts';
 import type { Logger } from '../../telemetry/log.ts';
@@ -65,17 +65,17 @@ function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): Readon
   return new Map([...allowances].filter(([group, allowance]) => !isTokenIssuanceGroup(group) || allowance >= mean));
 }
 
-type BackpressureHost = BatchWriter & Pick<LogWriter, 'confirmRead' | 'factVersion' | 'state'>;
+type BackpressureRuntime = BatchWriter & Pick<LogWriter, 'confirmRead' | 'factVersion' | 'state'>;
 
 /** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */
 export class ExpiryBackpressure {
   readonly removals: RemovalRateTracker = new RemovalRateTracker();
-  readonly #host: BackpressureHost;
+  readonly #runtime: BackpressureRuntime;
   readonly #log: Logger;
   #limited: ReadonlySet<string> = new Set();
 
-  constructor(host: BackpressureHost, log: Logger) {
-    this.#host = host;
+  constructor(runtime: BackpressureRuntime, log: Logger) {
+    this.#runtime = runtime;
     this.#log = log;
   }
 
@@ -86,8 +86,8 @@ export class ExpiryBackpressure {
     if (allowances.size + lifted.length === 0) return;
     const deadline = performance.now() + expirySweepTimeoutMs;
     try {
-      const untilMs = (await this.#host.confirmRead(deadline)) + limitLifetimeMs;
-      const { factVersion } = this.#host;
+      const untilMs = (await this.#runtime.confirmRead(deadline)) + limitLifetimeMs;
+      const { factVersion } = this.#runtime;
       const limits: readonly IssuanceLimitSet[] = [
         ...[...allowances].map(([group, allowance]) => ({ group, allowance, untilMs })),
         ...lifted.map((group) => ({ group, allowance: 0, untilMs: 0 })),
@@ -97,7 +97,7 @@ export class ExpiryBackpressure {
         factVersion,
         fact: hostFacts.encode({ type: 'issuanceLimitSet', ...limit }),
       }));
-      await recordInBatches(this.#host, facts, { deadline, build: (part) => ({ facts: part }) });
+      await recordInBatches(this.#runtime, facts, { deadline, build: (part) => ({ facts: part }) });
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next interval tries again.
       if (error instanceof LockstepError) return;
@@ -105,30 +105,30 @@ export class ExpiryBackpressure {
     }
     for (const [group, allowance] of allowances)
       if (!this.#limited.has(group))
-        this.#log.warn('issuance-limited', { ...describeGroup(this.#host, group), per_second: allowance });
-    for (const group of lifted) this.#log.info('issuance-limit-removed', describeGroup(this.#host, group));
+        this.#log.warn('issuance-limited', { ...describeGroup(this.#runtime, group), per_second: allowance });
+    for (const group of lifted) this.#log.info('issuance-limit-removed', describeGroup(this.#runtime, group));
     this.#limited = new Set(allowances.keys());
   }
 }
 
 /** Describes the groups whose issuance is limited, with the fields of the `issuance-limited` log event. */
 export async function listLimitedGroups(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   nowMs: number,
 ): Promise<readonly JsonObject[]> {
-  const limits = await listIssuanceLimits(host.state(internalMountId), nowMs, listedLimitsMax);
-  return limits.map(({ group, allowance }) => ({ ...describeGroup(host, group), per_second: allowance }));
+  const limits = await listIssuanceLimits(runtime.state(internalMountId), nowMs, listedLimitsMax);
+  return limits.map(({ group, allowance }) => ({ ...describeGroup(runtime, group), per_second: allowance }));
 }
 
 /** Returns the log fields of a group. Operators know mounts and namespaces by path, not by the ids in `group`. */
-function describeGroup(host: Pick<StateReader, 'state'>, group: string): { readonly [name: string]: string } {
+function describeGroup(runtime: Pick<StateReader, 'state'>, group: string): { readonly [name: string]: string } {
   const [id = '', ...rest] = group.split('/');
   const name = rest.join('/');
   if (isTokenIssuanceGroup(group)) {
-    const tenant = findScope(host, name === '' ? rootNamespace : NamespaceId(name));
+    const tenant = findScope(runtime, name === '' ? rootNamespace : NamespaceId(name));
     return { kind: 'tokens', mount: `${tenant?.path ?? `${name}/`}auth/token/` };
   }
-  const view = findMountedEngine(host.state(getSiblingMounts(id).system), id)?.view;
-  const mount = view === undefined ? id : `${findScope(host, view.namespace)?.path ?? ''}${view.path}`;
+  const view = findMountedEngine(runtime.state(getSiblingMounts(id).system), id)?.view;
+  const mount = view === undefined ? id : `${findScope(runtime, view.namespace)?.path ?? ''}${view.path}`;
   return { kind: 'leases', mount, ...(name === '' ? {} : { connection: name }) };
 }

@@ -23,69 +23,73 @@ import {
 } from '@lockstep/engine-system/namespaces/facts.generated';
 import { containmentPrefix, itemsPrefix } from '@lockstep/auth/token/containment/records';
 import { type ConditionalBatch, hasMountCleanupWork, toHostFactRecord } from './sweep-mounts.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
 import { mountsClosedPerSweepMax } from '../../limits.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 
 /** Builds the next batch of steps 1 to 3. It has no facts while the deletion waits. */
 export async function buildClosingBatch(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   deletion: NamespaceDeletion,
   limit: number,
 ): Promise<ConditionalBatch> {
-  const { factVersion } = host;
-  const table = readMountTable(host.state(scope.mounts.system));
+  const { factVersion } = runtime;
+  const table = readMountTable(runtime.state(scope.mounts.system));
   const closed = table.mounts
     .slice(0, mountsClosedPerSweepMax)
     .map(({ id }) => systemFacts.encode({ type: 'mountClosed', id }));
   const facts = [
     ...closed.map((fact) => ({ mount: scope.mounts.system, factVersion, fact })),
-    ...(await buildTokenStoreFacts(host, scope, limit)),
-    ...(deletion.isForced ? await buildAbandonedLeaseFacts(host, scope, limit) : []),
+    ...(await buildTokenStoreFacts(runtime, scope, limit)),
+    ...(deletion.isForced ? await buildAbandonedLeaseFacts(runtime, scope, limit) : []),
   ];
   if (facts.length > 0 || table.all.length > 0) return toBatch(facts);
   if (!deletion.isNameFreed)
-    return toBatch([toNamespaceFactRecord(host, { type: 'namespaceNameFreed', id: scope.id })]);
+    return toBatch([toNamespaceFactRecord(runtime, { type: 'namespaceNameFreed', id: scope.id })]);
   // Deleted children go first, because their jobs read the settings of their ancestors.
-  const hasChildRecords = host.state(clusterMounts.namespace).get(childRecordCountKey(scope.id)) !== undefined;
-  if (hasChildRecords || (await hasMountCleanupWork(host, scope)) || countLeases(host.state(scope.mounts.lease)) > 0)
+  const hasChildRecords = runtime.state(clusterMounts.namespace).get(childRecordCountKey(scope.id)) !== undefined;
+  if (
+    hasChildRecords ||
+    (await hasMountCleanupWork(runtime, scope)) ||
+    countLeases(runtime.state(scope.mounts.lease)) > 0
+  )
     return toBatch([]);
   return {
-    ...toBatch([toNamespaceFactRecord(host, { type: 'namespacePurgeStarted', id: scope.id })]),
+    ...toBatch([toNamespaceFactRecord(runtime, { type: 'namespacePurgeStarted', id: scope.id })]),
     expects: [{ kind: 'absent', mount: scope.mounts.lease, key: totalLeaseCountKey }],
   };
 }
 
 /** Builds the next batch of step 4. No fact can add a key any more, so an empty scan is final. */
-export async function buildPurgeBatch(host: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
+export async function buildPurgeBatch(runtime: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
   const others = [
-    ...(await buildTokenStoreFacts(host, scope, limit)),
-    ...(await buildJobCancellationFacts(host, scope, limit)),
-    ...(await buildContainmentPurgeFacts(host, scope, limit)),
+    ...(await buildTokenStoreFacts(runtime, scope, limit)),
+    ...(await buildJobCancellationFacts(runtime, scope, limit)),
+    ...(await buildContainmentPurgeFacts(runtime, scope, limit)),
   ];
   if (others.length > 0) return toBatch(others);
   for (const mount of Object.values(scope.mounts)) {
-    const keys = await host.state(mount).keys({ prefix: '', limit });
+    const keys = await runtime.state(mount).keys({ prefix: '', limit });
     if (keys.length > 0)
-      return { ...toBatch([toHostFactRecord(host, { type: 'keysDropped', mount, keys })]), keys: keys.length };
+      return { ...toBatch([toHostFactRecord(runtime, { type: 'keysDropped', mount, keys })]), keys: keys.length };
   }
-  return toBatch([toNamespaceFactRecord(host, { type: 'namespaceRemoved', id: scope.id })]);
+  return toBatch([toNamespaceFactRecord(runtime, { type: 'namespaceRemoved', id: scope.id })]);
 }
 
-export function toNamespaceFactRecord(host: StateReader, fact: NamespaceFact): FactRecord {
-  return { mount: clusterMounts.namespace, factVersion: host.factVersion, fact: namespaceFacts.encode(fact) };
+export function toNamespaceFactRecord(runtime: StateReader, fact: NamespaceFact): FactRecord {
+  return { mount: clusterMounts.namespace, factVersion: runtime.factVersion, fact: namespaceFacts.encode(fact) };
 }
 
 /** Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store. */
 async function buildTokenStoreFacts(
-  host: StateReader,
+  runtime: StateReader,
   { id: namespace }: Scope,
   limit: number,
 ): Promise<readonly FactRecord[]> {
   const mount = clusterMounts.token;
-  const state = host.state(mount);
+  const state = runtime.state(mount);
   const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit });
   const [roles, holders] = [rolePrefix(namespace), tokensWithDependentsPrefix(namespace)];
   const toFact = (key: string): TokenFact => {
@@ -94,45 +98,45 @@ async function buildTokenStoreFacts(
       return { type: 'dependentsQueued', id: key.slice(holders.length), namespaces: [namespace] };
     return { type: 'tokenRevoked', id: Buffer.from(state.get(key) ?? []).toString(), orphansChildren: false };
   };
-  return keys.map((key) => ({ mount, factVersion: host.factVersion, fact: tokenFacts.encode(toFact(key)) }));
+  return keys.map((key) => ({ mount, factVersion: runtime.factVersion, fact: tokenFacts.encode(toFact(key)) }));
 }
 
 /** Builds the next fact that removes the namespace's containments from the token store. */
 async function buildContainmentPurgeFacts(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   limit: number,
 ): Promise<readonly FactRecord[]> {
   const mount = clusterMounts.token;
-  const [first] = await host.state(mount).keys({ prefix: `${containmentPrefix}${scope.id}/`, limit: 1 });
+  const [first] = await runtime.state(mount).keys({ prefix: `${containmentPrefix}${scope.id}/`, limit: 1 });
   if (first === undefined) return [];
   const key = first.slice(containmentPrefix.length);
-  const items = await host.state(mount).keys({ prefix: itemsPrefix(key), limit });
+  const items = await runtime.state(mount).keys({ prefix: itemsPrefix(key), limit });
   const itemIds = items.map((item) => item.slice(itemsPrefix(key).length));
   return [
-    { mount, factVersion: host.factVersion, fact: tokenFacts.encode({ type: 'containmentPurged', key, itemIds }) },
+    { mount, factVersion: runtime.factVersion, fact: tokenFacts.encode({ type: 'containmentPurged', key, itemIds }) },
   ];
 }
 
 async function buildAbandonedLeaseFacts(
-  host: StateReader,
+  runtime: StateReader,
   { mounts }: Scope,
   limit: number,
 ): Promise<readonly FactRecord[]> {
-  const ids = await listLeaseIds(host.state(mounts.lease), { prefix: '', limit });
+  const ids = await listLeaseIds(runtime.state(mounts.lease), { prefix: '', limit });
   if (ids.length === 0) return [];
   return [
-    { mount: mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode({ type: 'leasesDeleted', ids }) },
+    { mount: mounts.lease, factVersion: runtime.factVersion, fact: leaseFacts.encode({ type: 'leasesDeleted', ids }) },
   ];
 }
 
 /** Builds the facts that remove the namespace's jobs and their retry records from the cluster's schedule. */
 async function buildJobCancellationFacts(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   limit: number,
 ): Promise<readonly FactRecord[]> {
-  const state = host.state(internalMountId);
+  const state = runtime.state(internalMountId);
   const facts: FactRecord[] = [];
   for (const prefix of [jobRunTimeStoragePrefix, jobRetryStoragePrefix]) {
     for (const entry of await state.keys({
@@ -141,7 +145,7 @@ async function buildJobCancellationFacts(
     })) {
       const slash = entry.indexOf('/', prefix.length);
       const job = { mount: entry.slice(prefix.length, slash), key: entry.slice(slash + 1) };
-      facts.push(toHostFactRecord(host, { type: 'jobCompleted', ...job, atMs: getJobRunTime(state, job) ?? 0 }));
+      facts.push(toHostFactRecord(runtime, { type: 'jobCompleted', ...job, atMs: getJobRunTime(state, job) ?? 0 }));
     }
   }
   return facts;

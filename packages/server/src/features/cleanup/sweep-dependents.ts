@@ -19,7 +19,7 @@ import {
   keysPerExpirySweepMax,
   mountsClosedPerSweepMax,
 } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Scope } from '../../request/scope.ts';
@@ -37,16 +37,16 @@ export interface CleanupBatch {
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
 export async function sweepMountsBeingDisabled(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   cursors: Map<string, string>,
 ): Promise<CleanupBatch> {
-  const closing = readMountTable(host.state(scope.mounts.system)).all.filter((mount) => mount.isClosing);
+  const closing = readMountTable(runtime.state(scope.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
   // A mount whose leases cannot be revoked must not block the others.
   for (const mount of closing) {
-    const step = await sweepMountBeingDisabled(host, mount, cursors.get(mount.id) ?? '');
+    const step = await sweepMountBeingDisabled(runtime, mount, cursors.get(mount.id) ?? '');
     facts.push(...step.facts);
     keys += step.keys;
     if (step.next === '') cursors.delete(mount.id);
@@ -60,27 +60,27 @@ export async function sweepMountsBeingDisabled(
 
 /** Builds the next cleanup batch for a mount that is being disabled. Pass the previous batch's `next` as `after`. */
 export async function sweepMountBeingDisabled(
-  host: StateReader,
+  runtime: StateReader,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
 ): Promise<CleanupBatch & { readonly next: string }> {
-  return await fitBatch(keysPerExpirySweepMax, (limit) => buildUnmountBatch(host, closing, after, limit));
+  return await fitBatch(keysPerExpirySweepMax, (limit) => buildUnmountBatch(runtime, closing, after, limit));
 }
 
 async function buildUnmountBatch(
-  host: StateReader,
+  runtime: StateReader,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
   limit: number,
 ): Promise<CleanupBatch & { readonly next: string }> {
   const mounts = getSiblingMounts(closing.id);
   const prefix = tokensByAuthMountPrefix(closing.id);
-  const logins = await host.state(clusterMounts.token).keys({ prefix, limit });
-  const leases = host.state(mounts.lease);
+  const logins = await runtime.state(clusterMounts.token).keys({ prefix, limit });
+  const leases = runtime.state(mounts.lease);
   const count = countLeases(leases, closing.id);
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   if (logins.length === 0 && count === 0) {
-    const mount = findMountById(host.state(mounts.system), closing.id);
+    const mount = findMountById(runtime.state(mounts.system), closing.id);
     // Another node has already removed the mount.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
     const fact: SystemFact = { type: hasExternalEffects(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
@@ -101,7 +101,7 @@ async function buildUnmountBatch(
   return {
     facts: [
       ...revoked.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })),
-      ...buildLeaseRevocationFacts(host, mounts.lease, activeIds),
+      ...buildLeaseRevocationFacts(runtime, mounts.lease, activeIds),
     ],
     keys: logins.length + activeIds.length,
     next: ids.length === limit ? (ids.at(-1) ?? '') : '',
@@ -117,18 +117,18 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * it has no leases.
  */
 export async function buildFactsToPurgeDisabledMounts(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   now: number,
 ): Promise<CleanupBatch> {
-  const system = host.state(scope.mounts.system);
+  const system = runtime.state(scope.mounts.system);
   const keys = await system.keys({ prefix: recentlyDisabledMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
     .map((key) => key.slice(recentlyDisabledMountPrefix.length))
     .filter((id) => now >= (findRecentlyDisabledMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
-    .filter((id) => countLeases(host.state(scope.mounts.lease), MountId(id)) === 0)
+    .filter((id) => countLeases(runtime.state(scope.mounts.lease), MountId(id)) === 0)
     .slice(0, mountsClosedPerSweepMax);
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   return {
     facts: expired.map((id) => {
       const fact = systemFacts.encode({ type: 'mountDisabled', id });
@@ -139,11 +139,11 @@ export async function buildFactsToPurgeDisabledMounts(
 }
 
 export function buildLeaseRevocationFacts(
-  host: Pick<StateReader, 'factVersion'>,
+  runtime: Pick<StateReader, 'factVersion'>,
   mount: MountId,
   ids: readonly string[],
 ): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
-  return [{ mount, factVersion: host.factVersion, fact }];
+  return [{ mount, factVersion: runtime.factVersion, fact }];
 }

@@ -3,7 +3,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { mountPendingDeletionPrefix, recentlyDisabledMountPrefix } from '@lockstep/engine-system/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type CleanupBatch, buildFactsToPurgeDisabledMounts, sweepMountsBeingDisabled } from './sweep-dependents.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { Scope } from '../../request/scope.ts';
 import type { TransactionExpectation, FactRecord } from '../../apply/transaction.ts';
@@ -21,12 +21,12 @@ export interface ConditionalBatch extends CleanupBatch {
 
 /** Builds the next cleanup batches for the mounts of a namespace that were disabled or moved. */
 export async function buildMountCleanupBatches(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   { cursor, now }: { readonly cursor: Pick<SweepCursor, 'closing' | 'moved'>; readonly now: number },
 ): Promise<readonly ConditionalBatch[]> {
-  const closing = await sweepMountsBeingDisabled(host, scope, cursor.closing);
-  const moved = await sweepRemountedLeases(host, scope, cursor.moved.get(scope.id) ?? '');
+  const closing = await sweepMountsBeingDisabled(runtime, scope, cursor.closing);
+  const moved = await sweepRemountedLeases(runtime, scope, cursor.moved.get(scope.id) ?? '');
   const advance = (): void => {
     if (moved.next === '') cursor.moved.delete(scope.id);
     else cursor.moved.set(scope.id, moved.next);
@@ -34,14 +34,14 @@ export async function buildMountCleanupBatches(
   return [
     { ...closing, expects: [] },
     { ...moved, expects: [], passed: advance },
-    { ...(await buildFactsToPurgeDisabledMounts(host, scope, now)), expects: [] },
-    await fitBatch(keysPerExpirySweepMax, (limit) => sweepDisabledMount(host, scope, limit)),
+    { ...(await buildFactsToPurgeDisabledMounts(runtime, scope, now)), expects: [] },
+    await fitBatch(keysPerExpirySweepMax, (limit) => sweepDisabledMount(runtime, scope, limit)),
   ];
 }
 
 /** Reports whether a namespace has a mount that is closing or moving, or whose data is not yet deleted. */
-export async function hasMountCleanupWork(host: StateReader, scope: Scope): Promise<boolean> {
-  const system = host.state(scope.mounts.system);
+export async function hasMountCleanupWork(runtime: StateReader, scope: Scope): Promise<boolean> {
+  const system = runtime.state(scope.mounts.system);
   if (readMountTable(system).all.some(({ isClosing, isMoving }) => isClosing || isMoving)) return true;
   // A mount passes through these states in this order, so a concurrent step cannot hide it.
   for (const prefix of [recentlyDisabledMountPrefix, mountPendingDeletionPrefix])
@@ -50,21 +50,21 @@ export async function hasMountCleanupWork(host: StateReader, scope: Scope): Prom
 }
 
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
-async function sweepDisabledMount(host: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
-  const system = host.state(scope.mounts.system);
+async function sweepDisabledMount(runtime: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
+  const system = runtime.state(scope.mounts.system);
   const [first] = await system.keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(mountPendingDeletionPrefix.length);
-  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit });
+  const keys = await runtime.state(MountId(mount)).keys({ prefix: '', limit });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
   const isLast = keys.length < limit;
   const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
-  const facts = [...dropped, ...purged].map((fact) => toHostFactRecord(host, fact));
+  const facts = [...dropped, ...purged].map((fact) => toHostFactRecord(runtime, fact));
   return { facts, expects: [], keys: keys.length + purged.length };
 }
 
-export function toHostFactRecord(host: StateReader, fact: HostFact): FactRecord {
-  return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
+export function toHostFactRecord(runtime: StateReader, fact: HostFact): FactRecord {
+  return { mount: internalMountId, factVersion: runtime.factVersion, fact: hostFacts.encode(fact) };
 }
 
 /**

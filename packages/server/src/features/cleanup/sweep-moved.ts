@@ -7,7 +7,7 @@ import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-lea
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { keysPerExpirySweepMax } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import type { Scope } from '../../request/scope.ts';
 import { fitBatch } from '../../request/batches.ts';
@@ -20,22 +20,27 @@ type Step = CleanupBatch & { readonly next: string };
  *
  * @param after - Storage key at which the previous batch stopped.
  */
-export async function sweepRemountedLeases(host: StateReader, scope: Scope, after: string): Promise<Step> {
-  const moved = readMountTable(host.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
+export async function sweepRemountedLeases(runtime: StateReader, scope: Scope, after: string): Promise<Step> {
+  const moved = readMountTable(runtime.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   const sweep = after.startsWith(leasePrefix) ? sweepOldPathLeases : sweepOldPathTokens;
-  return await fitBatch(keysPerExpirySweepMax, (limit) => sweep(host, moved, after, limit));
+  return await fitBatch(keysPerExpirySweepMax, (limit) => sweep(runtime, moved, after, limit));
 }
 
-async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: string, limit: number): Promise<Step> {
-  const tokens = host.state(clusterMounts.token);
+async function sweepOldPathTokens(
+  runtime: StateReader,
+  moved: MountRecord,
+  after: string,
+  limit: number,
+): Promise<Step> {
+  const tokens = runtime.state(clusterMounts.token);
   const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
   const keys = await tokens.keys({ prefix, from, limit });
   const ids = keys
     .map((key) => key.slice(prefix.length))
     .filter((id) => readTokenRecord(tokens, id)?.path.startsWith(moved.movedFrom) === true);
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   return {
     facts: ids.map((id) => ({
       mount: clusterMounts.token,
@@ -47,9 +52,14 @@ async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: 
   };
 }
 
-async function sweepOldPathLeases(host: StateReader, moved: MountRecord, after: string, limit: number): Promise<Step> {
+async function sweepOldPathLeases(
+  runtime: StateReader,
+  moved: MountRecord,
+  after: string,
+  limit: number,
+): Promise<Step> {
   const mounts = getSiblingMounts(moved.id);
-  const leases = host.state(mounts.lease);
+  const leases = runtime.state(mounts.lease);
   const cursor = after.slice(leasePrefix.length);
   const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit });
   const activeIds = ids.filter((id) => {
@@ -58,9 +68,9 @@ async function sweepOldPathLeases(host: StateReader, moved: MountRecord, after: 
   });
   const isLast = ids.length < limit;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
-  const done = { mount: mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
+  const done = { mount: mounts.system, factVersion: runtime.factVersion, fact: systemFacts.encode(settled) };
   return {
-    facts: [...buildLeaseRevocationFacts(host, mounts.lease, activeIds), ...(isLast ? [done] : [])],
+    facts: [...buildLeaseRevocationFacts(runtime, mounts.lease, activeIds), ...(isLast ? [done] : [])],
     keys: ids.length + 1,
     next: isLast ? '' : leasePrefix + (ids.at(-1) ?? ''),
   };

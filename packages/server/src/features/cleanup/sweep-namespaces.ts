@@ -8,12 +8,12 @@ import {
   hasMountCleanupWork,
   type SweepCursor,
 } from './sweep-mounts.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { findScope, getRecordScope } from '../../request/scope.ts';
 import { keysPerExpirySweepMax, namespacesPerSweepMax } from '../../limits.ts';
 import { fitBatch } from '../../request/batches.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 
 interface NamespaceSweep {
   readonly cursor: SweepCursor;
@@ -27,40 +27,42 @@ interface NamespaceSweep {
  * read. Returns the number of keys cleaned up.
  */
 export async function sweepNamespaces(
-  host: StateReader & Pick<Host, 'jobFailures'>,
+  runtime: StateReader & Pick<Runtime, 'jobFailures'>,
   sweep: NamespaceSweep,
 ): Promise<number> {
   const { cursor } = sweep;
   const prefix = namespaceSweepPrefix;
   const range = { prefix, from: cursor.namespaces || prefix, limit: namespacesPerSweepMax };
-  const markers = await host.state(clusterMounts.namespace).keys(range);
+  const markers = await runtime.state(clusterMounts.namespace).keys(range);
   cursor.namespaces = markers.length < namespacesPerSweepMax ? '' : `${markers.at(-1)}\0`;
   const counts = await Promise.all(
     markers.map(async (key) => {
       const id = NamespaceId(key.slice(prefix.length));
-      const job = `the cleanup of the namespace ${findScope(host, id)?.path ?? id}`;
-      return (await host.jobFailures.attempt(job, () => sweepNamespace(host, id, sweep))) ?? 0;
+      const job = `the cleanup of the namespace ${findScope(runtime, id)?.path ?? id}`;
+      return (await runtime.jobFailures.attempt(job, () => sweepNamespace(runtime, id, sweep))) ?? 0;
     }),
   );
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-async function sweepNamespace(host: StateReader, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
+async function sweepNamespace(runtime: StateReader, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
   const mount = clusterMounts.namespace;
-  const record = readNamespace(host.state(mount), id);
+  const record = readNamespace(runtime.state(mount), id);
   if (record === undefined) return 0;
   const scope = getRecordScope(record);
   if (record.deletion?.isPurging === true)
-    return await sweep.record([await fitBatch(keysPerExpirySweepMax, (limit) => buildPurgeBatch(host, scope, limit))]);
+    return await sweep.record([
+      await fitBatch(keysPerExpirySweepMax, (limit) => buildPurgeBatch(runtime, scope, limit)),
+    ]);
   const key = namespaceSweepPrefix + id;
-  const markerUnchanged = { kind: 'unchanged', mount, key, version: host.state(mount).version(key) } as const;
-  const keys = await sweep.record(await buildMountCleanupBatches(host, scope, sweep));
+  const markerUnchanged = { kind: 'unchanged', mount, key, version: runtime.state(mount).version(key) } as const;
+  const keys = await sweep.record(await buildMountCleanupBatches(runtime, scope, sweep));
   const { deletion } = record;
   if (deletion !== undefined) {
-    const batch = await fitBatch(keysPerExpirySweepMax, (limit) => buildClosingBatch(host, scope, deletion, limit));
+    const batch = await fitBatch(keysPerExpirySweepMax, (limit) => buildClosingBatch(runtime, scope, deletion, limit));
     return keys + (await sweep.record([batch]));
   }
-  if (await hasMountCleanupWork(host, scope)) return keys;
-  const facts = [toNamespaceFactRecord(host, { type: 'namespaceSwept', id })];
+  if (await hasMountCleanupWork(runtime, scope)) return keys;
+  const facts = [toNamespaceFactRecord(runtime, { type: 'namespaceSwept', id })];
   return keys + (await sweep.record([{ facts, expects: [markerUnchanged], keys: 1 }]));
 }

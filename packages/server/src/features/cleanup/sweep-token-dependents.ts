@@ -8,13 +8,13 @@ import { MountId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../request/scope.ts';
 import { type BatchContext, type BatchWriter, fitBatch, tryRecordInBatches } from '../../request/batches.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 
-type CleanupHost = Pick<StateReader, 'state' | 'factVersion'>;
+type CleanupRuntime = Pick<StateReader, 'state' | 'factVersion'>;
 
 /** A position in the index of tokens that await cleanup. */
 export interface TokenCleanupCursor {
@@ -61,10 +61,10 @@ type DependentsPage = DependentsBatch & { readonly next: TokenCleanupCursor | un
  * @param cursor - The `next` of the last batch that was applied. Undefined means the start of the index.
  */
 export async function sweepTokenChildrenAndLeases(
-  host: CleanupHost,
+  runtime: CleanupRuntime,
   cursor: TokenCleanupCursor | undefined,
 ): Promise<DependentsPage> {
-  return await fitBatch(keysPerExpirySweepMax, (limit) => buildPage(host, cursor, limit));
+  return await fitBatch(keysPerExpirySweepMax, (limit) => buildPage(runtime, cursor, limit));
 }
 
 /**
@@ -73,29 +73,29 @@ export async function sweepTokenChildrenAndLeases(
  * @returns The number of keys cleaned up, and the next cursor.
  */
 export async function recordDependentsPage(
-  host: CleanupHost & BatchWriter & Pick<Host, 'jobFailures'>,
+  runtime: CleanupRuntime & BatchWriter & Pick<Runtime, 'jobFailures'>,
   { tokens, keys, next }: DependentsPage,
   context: BatchContext,
 ): Promise<Pick<DependentsPage, 'keys' | 'next'>> {
-  const errors = await tryRecordInBatches(host, tokens, { ...context, build: (part) => buildBatch(host, part) });
+  const errors = await tryRecordInBatches(runtime, tokens, { ...context, build: (part) => buildBatch(runtime, part) });
   for (const token of tokens)
     if (errors.has(token))
-      host.jobFailures.add('the cleanup after a revoked token', errors.get(token), token.cleanupId);
-    else host.jobFailures.clear(token.cleanupId);
+      runtime.jobFailures.add('the cleanup after a revoked token', errors.get(token), token.cleanupId);
+    else runtime.jobFailures.clear(token.cleanupId);
   const failed = [...errors.keys()];
   const isNextFailed = failed.some(({ cleanupId }) => revokedTokenCleanupPrefix + cleanupId === next?.key);
   return {
-    keys: keys - buildBatch(host, failed).keys,
+    keys: keys - buildBatch(runtime, failed).keys,
     next: isNextFailed ? { key: `${next?.key}\0`, version: 0, afterLeaseId: '' } : next,
   };
 }
 
 async function buildPage(
-  host: CleanupHost,
+  runtime: CleanupRuntime,
   cursor: TokenCleanupCursor | undefined,
   limit: number,
 ): Promise<DependentsPage> {
-  const state = host.state(clusterMounts.token);
+  const state = runtime.state(clusterMounts.token);
   const from = cursor?.key ?? revokedTokenCleanupPrefix;
   const keys = await state.keys({ prefix: revokedTokenCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
   const positions = keys.map((key) => {
@@ -106,48 +106,48 @@ async function buildPage(
   const probes = await Promise.all(
     positions.map(async (position) => ({
       position,
-      probe: await listDependents(host, position, dependentsPrefetchedPerTokenMax),
+      probe: await listDependents(runtime, position, dependentsPrefetchedPerTokenMax),
     })),
   );
   const batch: Dependents[] = [];
   let remaining = limit;
   for (const { position, probe } of probes) {
-    if (remaining <= 0) return { ...buildBatch(host, batch), next: position };
-    const found = probe.isComplete ? probe : await listDependents(host, position, remaining);
+    if (remaining <= 0) return { ...buildBatch(runtime, batch), next: position };
+    const found = probe.isComplete ? probe : await listDependents(runtime, position, remaining);
     batch.push(found);
     remaining -= countDependents(found);
     if (!found.isComplete) {
       const afterLeaseId = found.leaseIds.at(-1) ?? position.afterLeaseId;
-      return { ...buildBatch(host, batch), next: { ...position, afterLeaseId } };
+      return { ...buildBatch(runtime, batch), next: { ...position, afterLeaseId } };
     }
   }
   const isLastPage = keys.length < revokedTokensPerCleanupMax;
-  return { ...buildBatch(host, batch), next: isLastPage ? undefined : positions.at(-1) };
+  return { ...buildBatch(runtime, batch), next: isLastPage ? undefined : positions.at(-1) };
 }
 
 /** Lists up to `limit` dependents of each kind. */
 async function listDependents(
-  host: CleanupHost,
+  runtime: CleanupRuntime,
   { key, afterLeaseId }: TokenCleanupCursor,
   limit: number,
 ): Promise<Dependents> {
-  const state = host.state(clusterMounts.token);
+  const state = runtime.state(clusterMounts.token);
   const cleanupId = key.slice(revokedTokenCleanupPrefix.length);
   const { namespace, localId: tokenId } = splitMountId(cleanupId);
   const mounts = getNamespaceMounts(namespace);
   const none = { cleanupId, mounts, namespaces: [], childIds: [], leaseIds: [], cubbyholeKeys: [], isComplete: true };
   // The deletion of a namespace revokes all its leases and deletes all its keys.
-  if (!isNamespaceLive(host, namespace)) return none;
+  if (!isNamespaceLive(runtime, namespace)) return none;
   const listIndex = async (prefix: string): Promise<readonly string[]> =>
     (await state.keys({ prefix, limit })).map((entry) => entry.slice(prefix.length));
   const isRoot = namespace === rootNamespace;
   const keepsChildren = !isRoot || (state.get(key)?.length ?? 0) > 0;
-  const hasNamespaces = host.state(clusterMounts.namespace).get(namespaceCountKey) !== undefined;
+  const hasNamespaces = runtime.state(clusterMounts.namespace).get(namespaceCountKey) !== undefined;
   const found = {
     namespaces: isRoot && hasNamespaces ? await listIndex(dependentNamespacesPrefix(tokenId)) : [],
     childIds: keepsChildren ? [] : await listIndex(childTokensPrefix(tokenId)),
-    leaseIds: await listTokenLeaseIds(host.state(mounts.lease), { tokenId, after: afterLeaseId, limit }),
-    cubbyholeKeys: await host.state(mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit }),
+    leaseIds: await listTokenLeaseIds(runtime.state(mounts.lease), { tokenId, after: afterLeaseId, limit }),
+    cubbyholeKeys: await runtime.state(mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit }),
   };
   return { ...none, ...found, isComplete: Object.values(found).every(({ length }) => length < limit) };
 }
@@ -156,8 +156,8 @@ function countDependents({ namespaces, childIds, leaseIds, cubbyholeKeys }: Depe
   return namespaces.length + childIds.length + leaseIds.length + cubbyholeKeys.length;
 }
 
-function buildBatch(host: CleanupHost, batch: readonly Dependents[]): DependentsBatch {
-  const { factVersion } = host;
+function buildBatch(runtime: CleanupRuntime, batch: readonly Dependents[]): DependentsBatch {
+  const { factVersion } = runtime;
   const finished = batch.filter(({ isComplete }) => isComplete).map(({ cleanupId }) => cleanupId);
   const tokens = [
     ...batch
@@ -171,12 +171,12 @@ function buildBatch(host: CleanupHost, batch: readonly Dependents[]): Dependents
   ];
   const data = [...Map.groupBy(batch, ({ mounts }) => mounts.lease)].flatMap(([mount, group]) => [
     ...buildLeaseRevocationFacts(
-      host,
+      runtime,
       mount,
       group.flatMap(({ leaseIds }) => leaseIds),
     ),
     ...buildCubbyholeClearFacts(
-      host,
+      runtime,
       getSiblingMounts(mount).cubbyhole,
       group.flatMap(({ cubbyholeKeys }) => cubbyholeKeys),
     ),
@@ -189,8 +189,12 @@ function buildBatch(host: CleanupHost, batch: readonly Dependents[]): Dependents
   };
 }
 
-function buildCubbyholeClearFacts(host: CleanupHost, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
+function buildCubbyholeClearFacts(
+  runtime: CleanupRuntime,
+  mount: MountId,
+  keys: readonly string[],
+): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
-  return [{ mount, factVersion: host.factVersion, fact }];
+  return [{ mount, factVersion: runtime.factVersion, fact }];
 }

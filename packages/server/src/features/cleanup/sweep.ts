@@ -1,7 +1,7 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { getPausedPromotionMs } from '../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
@@ -14,16 +14,16 @@ import { type BatchContext, recordInBatches, tryRecordInBatches } from '../../re
 import { findTenantId, rootScope } from '../../request/scope.ts';
 import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch, type SweepCursor } from './sweep-mounts.ts';
 import { sweepNamespaces } from './sweep-namespaces.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { isConflict } from '../../telemetry/job-failures.ts';
 
-type SweepHost = LogWriter & Pick<Host, 'jobFailures'>;
+type SweepRuntime = LogWriter & Pick<Runtime, 'jobFailures'>;
 type Swept = { readonly keys: number; readonly isMore: boolean };
 /** Records what a step of the round has found. */
 type Commit = () => Promise<Swept>;
 
 interface Round {
-  readonly host: SweepHost;
+  readonly runtime: SweepRuntime;
   readonly cursor: SweepCursor;
   readonly range: { readonly nowMs: number; readonly createdFromMs: number };
   readonly context: BatchContext;
@@ -54,55 +54,55 @@ export function newSweepCursor(): SweepCursor {
 /**
  * Runs one cleanup round. Removes a limited number of expired idempotency records and invalid tokens, and cleans up
  * after revoked tokens, disabled mounts and deleted namespaces. Also adds this build to the version history if it is missing.
- * A step or namespace that fails is reported in `host.jobFailures`, and the others continue.
+ * A step or namespace that fails is reported in `runtime.jobFailures`, and the others continue.
  *
  * @returns The number of storage keys cleaned up, and whether more remain.
  * @throws {LockstepError} If no leader is available.
  */
 export async function sweepExpiredRecords(
-  host: SweepHost,
+  runtime: SweepRuntime,
   deadline: number,
   cursor: SweepCursor = newSweepCursor(),
   onRemoved?: RemovalListener,
 ): Promise<Swept> {
-  const now = await host.confirmRead(deadline);
-  const { restoredIndex } = host;
+  const now = await runtime.confirmRead(deadline);
+  const { restoredIndex } = runtime;
   // Removing a token revokes its leases, so a token that may have lost a renewal must stay.
-  const createdFromMs = getPausedPromotionMs(host);
+  const createdFromMs = getPausedPromotionMs(runtime);
   if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
     Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
   const context = { restoredIndex, decidedMs: now, deadline };
-  const round = { host, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
+  const round = { runtime, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
   const prepared = steps.map(([job, prepare]) => ({ job, commit: prepare(round) }));
   await Promise.allSettled(prepared.map(({ commit }) => commit));
   let [keys, isMore] = [0, false];
   for (const { job, commit } of prepared) {
-    const swept = await host.jobFailures.attempt(job, async () => await (await commit)());
+    const swept = await runtime.jobFailures.attempt(job, async () => await (await commit)());
     keys += swept?.keys ?? 0;
     isMore ||= swept?.isMore === true;
   }
   const record = (batches: readonly ConditionalBatch[]): Promise<number> => recordBatches(round, batches);
-  const namespaceKeys = await sweepNamespaces(host, { cursor, now, record });
+  const namespaceKeys = await sweepNamespaces(runtime, { cursor, now, record });
   // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
   return { keys: keys + namespaceKeys, isMore: isMore || namespaceKeys > 0 };
 }
 
-async function prepareIdempotencyRecords({ host, range, context }: Round): Promise<Commit> {
-  const expired = await listExpiredIdempotencyKeys(host.state(internalMountId), range.nowMs, keysPerExpirySweepMax);
+async function prepareIdempotencyRecords({ runtime, range, context }: Round): Promise<Commit> {
+  const expired = await listExpiredIdempotencyKeys(runtime.state(internalMountId), range.nowMs, keysPerExpirySweepMax);
   return async () => {
-    await recordInBatches(host, expired, {
+    await recordInBatches(runtime, expired, {
       ...context,
-      build: (dueKeys) => ({ facts: [toHostFactRecord(host, { type: 'idempotencyRecordsExpired', dueKeys })] }),
+      build: (dueKeys) => ({ facts: [toHostFactRecord(runtime, { type: 'idempotencyRecordsExpired', dueKeys })] }),
     });
     return { keys: expired.length, isMore: expired.length === keysPerExpirySweepMax };
   };
 }
 
 async function prepareExpiredTokens(round: Round): Promise<Commit> {
-  const { host, cursor, range, onRemoved } = round;
-  const state = host.state(clusterMounts.token);
+  const { runtime, cursor, range, onRemoved } = round;
+  const state = runtime.state(clusterMounts.token);
   const expired = await findExpiredTokens(state, { ...range, from: cursor.expired, limit: keysPerExpirySweepMax });
-  const expiredByGroup = groupByIssuanceGroup(host, expired.ids);
+  const expiredByGroup = groupByIssuanceGroup(runtime, expired.ids);
   return async () => {
     await removeTokens(round, expired);
     cursor.expired = expired.next;
@@ -112,12 +112,12 @@ async function prepareExpiredTokens(round: Round): Promise<Commit> {
 }
 
 async function prepareInvalidatedTokens(round: Round): Promise<Commit> {
-  const { host, cursor, range } = round;
-  const dead = await findInvalidatedTokens(host.state(clusterMounts.token), {
+  const { runtime, cursor, range } = round;
+  const dead = await findInvalidatedTokens(runtime.state(clusterMounts.token), {
     ...range,
     from: cursor.allTokens,
     limit: tokensScannedPerCleanupMax,
-    rollbackMs: host.rollback.timeMs,
+    rollbackMs: runtime.rollback.timeMs,
   });
   // Advance the token scan even if its batch fails. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
@@ -127,35 +127,38 @@ async function prepareInvalidatedTokens(round: Round): Promise<Commit> {
   };
 }
 
-async function prepareDependents({ host, cursor, context }: Round): Promise<Commit> {
-  const page = await sweepTokenChildrenAndLeases(host, cursor.dependents);
+async function prepareDependents({ runtime, cursor, context }: Round): Promise<Commit> {
+  const page = await sweepTokenChildrenAndLeases(runtime, cursor.dependents);
   return async () => {
-    const { keys, next } = await recordDependentsPage(host, page, context);
+    const { keys, next } = await recordDependentsPage(runtime, page, context);
     cursor.dependents = next;
     return { keys, isMore: next !== undefined || page.hasQueuedMore || keys >= keysPerExpirySweepMax };
   };
 }
 
 async function prepareMounts(round: Round): Promise<Commit> {
-  const { host, cursor, range } = round;
-  const mounts = await buildMountCleanupBatches(host, rootScope, { cursor, now: range.nowMs });
-  const facts = buildVersionHistoryFacts(host.state(clusterMounts.system), host.factVersion);
+  const { runtime, cursor, range } = round;
+  const mounts = await buildMountCleanupBatches(runtime, rootScope, { cursor, now: range.nowMs });
+  const facts = buildVersionHistoryFacts(runtime.state(clusterMounts.system), runtime.factVersion);
   return async () => ({
     keys: await recordBatches(round, [...mounts, { facts, expects: [], keys: 0 }]),
     isMore: mounts.some(({ keys }) => keys > 0),
   });
 }
 
-function groupByIssuanceGroup(host: StateReader, tokenIds: readonly string[]): ReadonlyMap<string, readonly string[]> {
+function groupByIssuanceGroup(
+  runtime: StateReader,
+  tokenIds: readonly string[],
+): ReadonlyMap<string, readonly string[]> {
   return Map.groupBy(tokenIds, (id) => {
-    const token = readTokenRecord(host.state(clusterMounts.token), id);
-    return getTokenIssuanceGroup(token === undefined ? rootNamespace : findTenantId(host, getTokenNamespace(token)));
+    const token = readTokenRecord(runtime.state(clusterMounts.token), id);
+    return getTokenIssuanceGroup(token === undefined ? rootNamespace : findTenantId(runtime, getTokenNamespace(token)));
   });
 }
 
 /** Records each batch in its own transaction. Returns the number of keys that the applied batches cleaned up. */
-async function recordBatches({ host, context }: Round, batches: readonly ConditionalBatch[]): Promise<number> {
-  const errors = await tryRecordInBatches(host, batches, {
+async function recordBatches({ runtime, context }: Round, batches: readonly ConditionalBatch[]): Promise<number> {
+  const errors = await tryRecordInBatches(runtime, batches, {
     ...context,
     countMax: 1,
     build: ([one]) => one ?? { facts: [] },
@@ -167,12 +170,12 @@ async function recordBatches({ host, context }: Round, batches: readonly Conditi
   return applied.reduce((sum, { facts, keys }) => sum + (facts.length > 0 ? keys : 0), 0);
 }
 
-async function removeTokens({ host, context }: Round, { facts, expects }: TokenSweepBatch): Promise<void> {
+async function removeTokens({ runtime, context }: Round, { facts, expects }: TokenSweepBatch): Promise<void> {
   const mount = clusterMounts.token;
-  await recordInBatches(host, [...facts.entries()], {
+  await recordInBatches(runtime, [...facts.entries()], {
     ...context,
     build: (part) => ({
-      facts: part.map(([, fact]) => ({ mount, factVersion: host.factVersion, fact })),
+      facts: part.map(([, fact]) => ({ mount, factVersion: runtime.factVersion, fact })),
       expects: part.flatMap(([at]) => expects[at] ?? []).map((expect) => ({ ...expect, mount })),
     }),
   });

@@ -6,7 +6,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { logTaskFailure, toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -31,7 +31,7 @@ export interface AuditedAutopilotHostOptions {
 export class AuditedAutopilotHost implements AutopilotHost {
   readonly #options: AuditedAutopilotHostOptions;
   readonly #lines = new WeakMap<AutopilotStep, Promise<RequestAuditWriter | undefined>>();
-  #host: Pick<Host, 'confirmRead' | 'audit'> | undefined;
+  #runtime: Pick<Runtime, 'confirmRead' | 'audit'> | undefined;
   #promoted = 0;
   #removed = 0;
   #failed = 0;
@@ -46,8 +46,8 @@ export class AuditedAutopilotHost implements AutopilotHost {
   }
 
   /** Gives autopilot access to the audit log and to linearizable reads. Autopilot is paused until this is called. */
-  connect(host: Pick<Host, 'confirmRead' | 'audit'>): void {
-    this.#host = host;
+  connect(runtime: Pick<Runtime, 'confirmRead' | 'audit'>): void {
+    this.#runtime = runtime;
   }
 
   rules(): AutopilotRules | undefined {
@@ -61,7 +61,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
   }
 
   pauseReason(): string | undefined {
-    if (this.#host === undefined) return 'the node is starting';
+    if (this.#runtime === undefined) return 'the node is starting';
     return this.#options.isRestoring() ? 'a restore is in progress' : undefined;
   }
 
@@ -85,10 +85,10 @@ export class AuditedAutopilotHost implements AutopilotHost {
   }
 
   async #begin(step: AutopilotStep): Promise<RequestAuditWriter | undefined> {
-    if (this.#host === undefined) return undefined;
-    await this.#host.confirmRead(this.#options.nowMs() + requestDeadlineMs);
+    if (this.#runtime === undefined) return undefined;
+    await this.#runtime.confirmRead(this.#options.nowMs() + requestDeadlineMs);
     const { kind, node, membershipIndex, reason } = step;
-    const lines = this.#host.audit.begin({
+    const lines = this.#runtime.audit.begin({
       operation: 'write',
       path: kind === 'switch' ? 'sys/regions/switch' : `sys/cluster/${kind}`,
       data: { node: String(node), if_membership_index: membershipIndex, reason },

@@ -8,13 +8,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { findValidToken, resolvePermissions } from '../../request/authenticate.ts';
-import type { HostFeatures } from '../../request/host-features.ts';
-import type { TokenVerifier } from '../../request/host-interfaces.ts';
+import type { RuntimeFeatures } from '../../request/runtime-features.ts';
+import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { isLoginRoute } from '../../request/login/login-failures.ts';
 import { readScope } from '../../request/scope.ts';
 import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../request/session-cookie.ts';
 import type { RequestContext } from '../../request/admitted-request.ts';
-import type { UseObserver } from '../../request/uses/use-recorder.ts';
+import type { UseObserver } from '../../request/inventory/use-recorder.ts';
 
 /** Builds that write an earlier fact version do not accept the cookie. */
 const sessionFactVersion = 6;
@@ -24,9 +24,9 @@ const route = createRouteFactory<TokenFact>();
 const revokeSelf = { path: 'auth/token/revoke-self' };
 
 /** Returns the routes of the console's session. They need no policy, so that a logout cannot be denied. */
-export function sessionRoutes(host: TokenVerifier): Engine {
+export function sessionRoutes(runtime: TokenVerifier): Engine {
   const findCallerToken = ({ presentedToken, now }: Call): Token | undefined =>
-    presentedToken && findValidToken(host, presentedToken, now);
+    presentedToken && findValidToken(runtime, presentedToken, now);
   return defineEngine<TokenFact>({
     kind: 'console',
     description: 'console sessions',
@@ -41,7 +41,7 @@ export function sessionRoutes(host: TokenVerifier): Engine {
         handle: (call) => {
           const token = findCallerToken(call);
           if (token === undefined) throw new LockstepError('denied', 'permission denied');
-          const obstacle = findSessionObstacle(host, token);
+          const obstacle = findSessionObstacle(runtime, token);
           if (obstacle !== undefined) throw new LockstepError('failed-precondition', obstacle);
           return { reply: { data: { accessor: token.accessor, idle_ttl: sessionIdleSeconds } } };
         },
@@ -67,11 +67,11 @@ export function sessionRoutes(host: TokenVerifier): Engine {
 }
 
 /** Explains why a token cannot have a session cookie. Returns undefined if it can. */
-function findSessionObstacle(host: TokenVerifier, token: Token): string | undefined {
-  if (host.factVersion < sessionFactVersion) return 'session cookies are available after the upgrade is finished';
+function findSessionObstacle(runtime: TokenVerifier, token: Token): string | undefined {
+  if (runtime.factVersion < sessionFactVersion) return 'session cookies are available after the upgrade is finished';
   if (token.policies.includes(rootPolicyName)) return 'a root token cannot have a session cookie';
   if (token.numUses > 0) return 'a limited-use token cannot have a session cookie';
-  const acl = resolvePermissions(host, token, readScope(host, getTokenNamespace(token)))?.acl;
+  const acl = resolvePermissions(runtime, token, readScope(runtime, getTokenNamespace(token)))?.acl;
   const mayRevoke = acl?.allows(revokeSelf.path, 'update', { parameters: {}, wrapSeconds: undefined });
   // Only the revocation of the token ends a copied cookie at logout.
   return isBatchToken(token) || mayRevoke !== true
@@ -84,15 +84,15 @@ function findSessionObstacle(host: TokenVerifier, token: Token): string | undefi
  * cookie is no part of the reply, so it cannot be wrapped and then unwrapped in another user's browser.
  */
 export function attachSessionCookie(
-  host: TokenVerifier & UseObserver,
+  runtime: TokenVerifier & UseObserver,
   { request, admitted }: RequestContext,
   reply: Reply,
-): ReturnType<HostFeatures['attachSessionCookie']> {
+): ReturnType<RuntimeFeatures['attachSessionCookie']> {
   if (request.consoleMode === undefined || reply.wrapped !== undefined) return { reply };
   const { now } = admitted.call;
   const issueCookie = (token: Token): string => {
-    const scope = readScope(host, getTokenNamespace(token));
-    host.uses.record({
+    const scope = readScope(runtime, getTokenNamespace(token));
+    runtime.uses.record({
       token,
       scope,
       target: revokeSelf,
@@ -100,13 +100,13 @@ export function attachSessionCookie(
       nowMs: now,
       address: request.remoteAddress,
     });
-    return sealSessionCookie(host, token, now);
+    return sealSessionCookie(runtime, token, now);
   };
   if (request.path === sessionPath && request.operation === 'write' && admitted.token !== undefined)
     return { reply, sessionCookie: issueCookie(admitted.token) };
   if (request.consoleMode !== 'login' || !isLoginRoute(admitted) || reply.auth === undefined) return { reply };
-  const token = findValidToken(host, Secret.fromText(reply.auth.clientToken), now);
-  if (token === undefined || findSessionObstacle(host, token) !== undefined) return { reply };
+  const token = findValidToken(runtime, Secret.fromText(reply.auth.clientToken), now);
+  if (token === undefined || findSessionObstacle(runtime, token) !== undefined) return { reply };
   return {
     reply: { ...reply, auth: { ...reply.auth, clientToken: '' } },
     sessionCookie: issueCookie(token),

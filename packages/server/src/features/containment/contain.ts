@@ -11,13 +11,13 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { findLastOfFullSeries } from '@lockstep/contract/provenance';
 import type { Secret } from '@lockstep/contract/secret';
 import { withoutWorkBudget } from '@lockstep/contract/work-budget';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { getCallScope, getTenantId, type Scope } from '../../request/scope.ts';
-import { identifyCaller } from '../../request/uses/identify-caller.ts';
-import { getScanState, scanCredentials } from '../access/credentials.ts';
-import { findHolder, listEntityPrincipals } from '../access/holder.ts';
-import { type ResolvedPrincipal, resolvePrincipal } from '../access/resolve-principal.ts';
-import type { FlushMembers } from '../access/uses/evidence.ts';
+import { identifyCaller } from '../../request/inventory/identify-caller.ts';
+import { getScanState, scanCredentials } from '../inventory/credentials.ts';
+import { findHolder, listEntityPrincipals } from '../inventory/holder.ts';
+import { type ResolvedPrincipal, resolvePrincipal } from '../inventory/resolve-principal.ts';
+import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
 import { findById, findByStoredName } from './find-containment.ts';
 import { findItems } from './item-finder.ts';
@@ -35,22 +35,22 @@ export interface ContainOptions {
 }
 
 /** Blocks a principal. The decision depends on nothing that the principal can change. */
-export async function contain(host: Host, call: Call, options: ContainOptions): Promise<Decision<TokenFact>> {
-  const { containment, earlier, warnings } = await planContainment(host, call, options);
+export async function contain(runtime: Runtime, call: Call, options: ContainOptions): Promise<Decision<TokenFact>> {
+  const { containment, earlier, warnings } = await planContainment(runtime, call, options);
   const { key, principals, tenant } = containment;
   if (!options.force && blocksCaller(call, containment))
     throw new LockstepError(
       'failed-precondition',
       "this containment would block the request's own token; use another token, or set force",
     );
-  if (principals.length - (earlier?.principals.length ?? 0) > countRoom(host, 'blocks', tenant))
+  if (principals.length - (earlier?.principals.length ?? 0) > countRoom(runtime, 'blocks', tenant))
     throw new LockstepError(
       'failed-precondition',
       `a cluster has at most ${containmentLimits.blocks.cluster} blocks, and a tenant ${containmentLimits.blocks.tenant}; disable the entity and revoke its tokens instead`,
     );
-  const summary = { ...formatContainment(host, call, containment), state: 'ending' };
+  const summary = { ...formatContainment(runtime, call, containment), state: 'ending' };
   // List the logins now, because an operator may delete the entity before the scan.
-  const items = earlier === undefined ? listLoginItems(host, getCallScope(call), containment) : [];
+  const items = earlier === undefined ? listLoginItems(runtime, getCallScope(call), containment) : [];
   return {
     facts: [
       { ...containment, type: 'containmentStarted', paths: summary.paths },
@@ -63,38 +63,38 @@ export async function contain(host: Host, call: Call, options: ContainOptions): 
 
 /** Returns what {@link contain} would end and list. */
 export async function previewContainment(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   options: ContainOptions,
   flushMembers: FlushMembers,
 ): Promise<ContainmentPreview> {
-  const { containment, warnings } = await planContainment(host, call, options);
+  const { containment, warnings } = await planContainment(runtime, call, options);
   const tally = new CredentialTally(containment, getCallScope(call));
   const unlinked = new Map<Scope, number>();
-  for await (const credential of scanCredentials(host, call, tally.scope)) {
+  for await (const credential of scanCredentials(runtime, call, tally.scope)) {
     if (isUnlinked(credential)) unlinked.set(tally.scope, 1 + (unlinked.get(tally.scope) ?? 0));
-    tally.add(host, credential);
+    tally.add(runtime, credential);
   }
-  const search = { host, call, tally, unlinked, flush: await flushMembers(), untilMs: call.now };
+  const search = { runtime, call, tally, unlinked, flush: await flushMembers(), untilMs: call.now };
   // The search yields, and has limits of its own.
   const { items, problems } = await withoutWorkBudget(() => findItems(search));
-  const { kind, name, entity_id, entity_name } = formatContainment(host, call, containment);
+  const { kind, name, entity_id, entity_name } = formatContainment(runtime, call, containment);
   const ending = toCredentialList(tally.ending);
   // Only a stored block makes the item of a service open.
   const open = new Set([
     ...items.filter((item) => item.kind === 'service'),
-    ...(await filterOpenItems(host, call, items)),
+    ...(await filterOpenItems(runtime, call, items)),
   ]);
   return {
     principal: { kind, name, entity_id, entity_name },
-    suspended_services: await listSuspendedServices(host, call, containment, items),
+    suspended_services: await listSuspendedServices(runtime, call, containment, items),
     ending,
     spared: toCredentialList(tally.spared),
-    ...(await formatLists(host, call, [...open], { offset: 0, limit: 100 })),
+    ...(await formatLists(runtime, call, [...open], { offset: 0, limit: 100 })),
     handed_over_count: tally.handedOverCount,
     blocks_caller: blocksCaller(call, containment),
     evidence: { is_complete: problems.length === 0, problems, is_dismissed: false },
-    notes: [...warnings, ...listNotes(host, containment, { ending, revoked: ending.counts })],
+    notes: [...warnings, ...listNotes(runtime, containment, { ending, revoked: ending.counts })],
   };
 }
 
@@ -106,17 +106,17 @@ interface Plan {
 }
 
 async function planContainment(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   { principal, sinceSeconds, reason }: ContainOptions,
 ): Promise<Plan> {
-  const { containment: subject, warnings } = await findSubject(host, call, principal);
+  const { containment: subject, warnings } = await findSubject(runtime, call, principal);
   const [first = ''] = subject.principals;
   const blockedMs = getLogTimeMs(call);
   const sparedUntilMs = sinceSeconds === undefined ? 0 : Math.max(0, blockedMs - 1000 * sinceSeconds);
   // Tracked, so that concurrent requests create one containment.
   const earlier = readBlocks(call.state, first)
-    .flatMap(({ key, releasedMs }) => (releasedMs === 0 ? (readContainment(getStore(host), key) ?? []) : []))
+    .flatMap(({ key, releasedMs }) => (releasedMs === 0 ? (readContainment(getStore(runtime), key) ?? []) : []))
     .find(({ principals }) => principals[0] === first);
   if (earlier === undefined) {
     const key = `${call.namespace.id}/${generateAlphanumeric(call.random, 10)}`;
@@ -142,26 +142,29 @@ async function planContainment(
   return { containment, earlier, warnings: [...warnings, ...ignored] };
 }
 
-async function findSubject(host: Host, call: Call, input: Secret): Promise<Omit<Plan, 'earlier'>> {
+async function findSubject(runtime: Runtime, call: Call, input: Secret): Promise<Omit<Plan, 'earlier'>> {
   const repeat = (known: Containment): Omit<Plan, 'earlier'> => {
     const scope = getCallScope(call);
-    const entity = readEntity(getScanState(host, scope.mounts.identity), known.kind === 'entity' ? known.entityId : '');
-    const principals = entity === undefined ? known.principals : listEntityPrincipals(host, scope, entity);
+    const entity = readEntity(
+      getScanState(runtime, scope.mounts.identity),
+      known.kind === 'entity' ? known.entityId : '',
+    );
+    const principals = entity === undefined ? known.principals : listEntityPrincipals(runtime, scope, entity);
     return { containment: { ...known, principals }, warnings: [] };
   };
-  const byId = findById(host, call, input);
+  const byId = findById(runtime, call, input);
   if (byId !== undefined) return repeat(byId);
   try {
-    const found = await resolvePrincipal(host, call, input);
+    const found = await resolvePrincipal(runtime, call, input);
     const subject = describePrincipal(found, input);
-    const origin = findHolder(host, getCallScope(call), found.links).host;
+    const origin = findHolder(runtime, getCallScope(call), found.links).host;
     if (origin === undefined) return subject;
     const warning = `This does not block the host that obtained the credential. If the host was stolen, contain entity:${origin.name}.`;
     return { ...subject, warnings: [...subject.warnings, warning] };
   } catch (error) {
     const known =
       error instanceof LockstepError && error.code === 'not-found'
-        ? await findByStoredName(host, call, input)
+        ? await findByStoredName(runtime, call, input)
         : undefined;
     if (known === undefined) throw error;
     return repeat(known);

@@ -2,12 +2,12 @@ import { refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import type { CredentialList } from '@lockstep/contract/containment-reports';
 import { truncateText } from '@lockstep/contract/truncate-text';
-import type { UseCaller } from '../../apply/uses/facts.generated.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isWithin, type Scope } from '../../request/scope.ts';
-import { identifyCaller } from '../../request/uses/identify-caller.ts';
-import { type Credential, findLoginPrincipal } from '../access/credentials.ts';
-import { countNames, createHoldings, formatHolding, type Holdings } from '../access/holdings.ts';
+import { identifyCaller } from '../../request/inventory/identify-caller.ts';
+import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
+import { countNames, createHoldings, formatHolding, type Holdings } from '../inventory/holdings.ts';
 import { callersPerScanMax, credentialsListedMax, listedNameLengthMax } from './limits.ts';
 
 /** Collects the credentials of one containment during a scan or a dry run. */
@@ -30,7 +30,7 @@ export class CredentialTally {
   }
 
   /** Counts a credential if it derives from the contained principal. Returns true if it must be revoked. */
-  add(host: StateReader, credential: Credential): boolean {
+  add(runtime: StateReader, credential: Credential): boolean {
     const links = credential.links.filter(({ principal }) => this.#principals.has(principal));
     // The principal's own secret IDs would log in again after a release. Later ones are their replacements.
     const isOwn =
@@ -46,7 +46,7 @@ export class CredentialTally {
     // An SVID can log in to another tenant's namespace, whose names must stay hidden.
     if (!isWithin(credential.scope, this.scope.id)) return isEnding;
     if (count <= credentialsListedMax) {
-      const holding = formatHolding(host, this.scope, credential, isHandedOver);
+      const holding = formatHolding(runtime, this.scope, credential, isHandedOver);
       list.items.push({ ...holding, name: truncateText(holding.name, listedNameLengthMax) });
     }
     if (isEnding && credential.kind === 'token' && this.callers.size < callersPerScanMax) {

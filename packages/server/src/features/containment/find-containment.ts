@@ -5,8 +5,8 @@ import { deriveAccessor } from '@lockstep/auth/token/generate-token';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import type { Host } from '../../request/host.ts';
-import { findPrincipals } from '../access/resolve-principal.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { findPrincipals } from '../inventory/resolve-principal.ts';
 import { listUnwrittenContainments } from './carryover.ts';
 import { formatContainment } from './status.ts';
 import { getStore, scanContainments } from './store.ts';
@@ -16,58 +16,60 @@ import { getStore, scanContainments } from './store.ts';
  *
  * @throws {LockstepError} `not-found`, or `invalid-input` if the name matches several principals.
  */
-export async function requireContainment(host: Host, call: Call, input: Secret): Promise<Containment> {
-  const found = findById(host, call, input) ?? (await findByName(host, call, input));
+export async function requireContainment(runtime: Runtime, call: Call, input: Secret): Promise<Containment> {
+  const found = findById(runtime, call, input) ?? (await findByName(runtime, call, input));
   if (found === undefined)
     throw new LockstepError('not-found', 'no containment of this namespace has that ID or principal');
-  if ((await listUnwrittenContainments(host)).some(({ key }) => key === found.key))
+  if ((await listUnwrittenContainments(runtime)).some(({ key }) => key === found.key))
     throw new LockstepError('unavailable', 'the containment is being restored; try again');
   return found;
 }
 
-async function findByName(host: Host, call: Call, input: Secret): Promise<Containment | undefined> {
-  const stored = await findByStoredName(host, call, input);
+async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
+  const stored = await findByStoredName(runtime, call, input);
   // The name of a credential is generated, but that of an entity or a login can pass to another principal.
   if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
   const matches = stored === undefined ? [] : [stored];
-  for (const { name, principals } of await findPrincipals(host, call, input)) {
+  for (const { name, principals } of await findPrincipals(runtime, call, input)) {
     const [first = ''] = principals;
     if (stored?.principals.includes(first) === true) continue;
-    const own = readBlocks(getStore(host), first).flatMap(({ key }) => readContainment(getStore(host), key) ?? []);
+    const own = readBlocks(getStore(runtime), first).flatMap(
+      ({ key }) => readContainment(getStore(runtime), key) ?? [],
+    );
     if (stored !== undefined && own.length === 0)
       throw new LockstepError(
         'invalid-input',
-        `the name matches ${name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(host, call, stored).id}`,
+        `the name matches ${name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(runtime, call, stored).id}`,
       );
     matches.push(...own);
   }
-  return selectLatest(host, call, matches);
+  return selectLatest(runtime, call, matches);
 }
 
-export function findById(host: Host, call: Call, input: Secret): Containment | undefined {
+export function findById(runtime: Runtime, call: Call, input: Secret): Containment | undefined {
   const id = input.revealText();
-  return /^\w{1,64}$/.test(id) ? readContainment(getStore(host), `${call.namespace.id}/${id}`) : undefined;
+  return /^\w{1,64}$/.test(id) ? readContainment(getStore(runtime), `${call.namespace.id}/${id}`) : undefined;
 }
 
 /** Finds a containment without its principal, which the scan or an operator may have deleted. */
-export async function findByStoredName(host: Host, call: Call, input: Secret): Promise<Containment | undefined> {
-  const byId = findById(host, call, input);
+export async function findByStoredName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
+  const byId = findById(runtime, call, input);
   if (byId !== undefined) return byId;
   const text = input.revealText();
   const tokenName = `accessor:${deriveAccessor(input)}`;
   const matches: Containment[] = [];
-  for await (const containment of scanContainments(host, call.namespace.id)) {
+  for await (const containment of scanContainments(runtime, call.namespace.id)) {
     const { kind, name, entityId, foundAs } = containment;
     const names = [name, name.slice(name.indexOf(':') + 1), foundAs, kind === 'entity' ? entityId : ''];
     if (name === tokenName || (text !== '' && names.includes(text))) matches.push(containment);
   }
-  return selectLatest(host, call, matches);
+  return selectLatest(runtime, call, matches);
 }
 
-function selectLatest(host: Host, call: Call, matches: readonly Containment[]): Containment | undefined {
+function selectLatest(runtime: Runtime, call: Call, matches: readonly Containment[]): Containment | undefined {
   const active = matches.filter(({ release }) => release === undefined);
   if (new Set(active.map(({ principals }) => principals[0])).size <= 1)
     return (active.length > 0 ? active : matches).toSorted((a, b) => b.blockedMs - a.blockedMs)[0];
-  const choices = active.map((one) => formatContainment(host, call, one)).map(({ id, name }) => `${id} (${name})`);
+  const choices = active.map((one) => formatContainment(runtime, call, one)).map(({ id, name }) => `${id} (${name})`);
   throw new LockstepError('invalid-input', `the name matches several containments; use one of ${choices.join(', ')}`);
 }

@@ -13,23 +13,23 @@ import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
-import type { UseCaller } from '../../apply/uses/facts.generated.ts';
-import { useResolutionMs, useRetentionMs } from '../../apply/uses/limits.ts';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts';
 import { listIdentityPolicies, readIdentity, resolvePermissions } from '../../request/authenticate.ts';
-import type { EngineRunner, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { EngineRunner, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, isWithin, rootScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../access/credentials.ts';
-import { findGrant } from '../access/grants.ts';
-import { type MemberFlush, readEvidence } from '../access/uses/evidence.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { findGrant } from '../inventory/grants.ts';
+import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
 import {
   iterateCallers,
   iterateDetachedUses,
   iterateUsesBelow,
   iterateUsesOfCaller,
   type Use,
-} from '../access/uses/read-uses.ts';
+} from '../inventory/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
-import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../../request/uses/exposures.ts';
+import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../../request/inventory/exposures.ts';
 import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
 import { explainOtherAliases } from './other-aliases.ts';
@@ -37,7 +37,7 @@ import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
 
 export interface ItemSearch {
-  readonly host: EngineRunner & TokenVerifier;
+  readonly runtime: EngineRunner & TokenVerifier;
   readonly call: Pick<Call, 'now' | 'signal'>;
   readonly tally: CredentialTally;
   readonly flush: MemberFlush;
@@ -104,14 +104,14 @@ class ItemFinder {
 
   constructor(search: ItemSearch) {
     this.#search = search;
-    this.#services = new WrittenServices(search.host, search.tally.containment);
-    this.#fromMs = search.tally.containment.createdMs - search.host.time.offsetMs;
+    this.#services = new WrittenServices(search.runtime, search.tally.containment);
+    this.#fromMs = search.tally.containment.createdMs - search.runtime.time.offsetMs;
   }
 
   async find(): Promise<FoundItems> {
-    const { host, call, tally } = this.#search;
+    const { runtime, call, tally } = this.#search;
     const { containment, scope } = tally;
-    for (const item of listLoginItems(host, scope, containment)) this.#add(item);
+    for (const item of listLoginItems(runtime, scope, containment)) this.#add(item);
     for await (const one of this.#services.scanUnconfirmed(call, scope))
       this.#add(this.#createServiceItem(one.scope, one.name));
     const linked = toLinkedEntities(containment.principals.map((principal) => createLink(principal, 0)));
@@ -123,9 +123,9 @@ class ItemFinder {
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
     if (
       containment.kind === 'spiffe-id' ||
-      listLogins(host, scope, containment).some(({ mount }) => mount.engine === 'spiffe')
+      listLogins(runtime, scope, containment).some(({ mount }) => mount.engine === 'spiffe')
     )
-      for (const mount of listItemMounts(host, scope))
+      for (const mount of listItemMounts(runtime, scope))
         if (mount.engine === 'spiffe') await this.#addSvids(scope, mount);
     if (entityIds.size === 0 && containment.kind !== 'spiffe-id' && (containment.callerId === '' || this.#hasDerived))
       this.#problems.add(
@@ -147,16 +147,16 @@ class ItemFinder {
   }
 
   #createServiceItem(scope: Scope, name: string): ContainmentItem {
-    const { host, tally } = this.#search;
-    return createItem(host, { scope, mount: undefined }, describeService(tally.containment, name));
+    const { runtime, tally } = this.#search;
+    return createItem(runtime, { scope, mount: undefined }, describeService(tally.containment, name));
   }
 
   /** The item of a service replaces the change of its path, also after the confirmation. */
   #isListedService({ scope, path }: Use): boolean {
-    const { host, tally } = this.#search;
+    const { runtime, tally } = this.#search;
     if (!path.startsWith(getServicePath(''))) return false;
     const { id } = this.#createServiceItem(scope, path.slice(getServicePath('').length));
-    return this.#items.has(id) || readItem(getStore(host), tally.containment.key, id) !== undefined;
+    return this.#items.has(id) || readItem(getStore(runtime), tally.containment.key, id) !== undefined;
   }
 
   /** Adds the uses that no link leads to. Returns true if one has read a secret that was written after the block. */
@@ -171,9 +171,9 @@ class ItemFinder {
   }
 
   async #checkOtherAliases(): Promise<void> {
-    const { host, tally } = this.#search;
-    for (const { mount, name } of listLogins(host, tally.scope, tally.containment)) {
-      const reason = await explainOtherAliases(mount.engine, getScanState(host, mount.id), name);
+    const { runtime, tally } = this.#search;
+    for (const { mount, name } of listLogins(runtime, tally.scope, tally.containment)) {
+      const reason = await explainOtherAliases(mount.engine, getScanState(runtime, mount.id), name);
       if (reason !== undefined)
         this.#problems.add(
           `Its credential may also log in to ${mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`,
@@ -183,12 +183,12 @@ class ItemFinder {
 
   /** A login finds a certificate's links only if it is stored in the login's namespace or in an ancestor. */
   async #checkCertificateLogins(hasUnstored: boolean): Promise<void> {
-    const { host, tally } = this.#search;
+    const { runtime, tally } = this.#search;
     const report = (which: string): void =>
       void this.#problems.add(`Logins with its ${which} are not blocked. Check the logins of the cert auth method.`);
     if (!hasUnstored && this.#issuingNamespaces.size === 0) return;
-    for await (const scope of scanScopes(host, tally.scope)) {
-      if (!listItemMounts(host, scope).some(({ engine }) => engine === 'cert')) continue;
+    for await (const scope of scanScopes(runtime, tally.scope)) {
+      if (!listItemMounts(runtime, scope).some(({ engine }) => engine === 'cert')) continue;
       if (hasUnstored) report('unstored certificates');
       if ([...this.#issuingNamespaces].some((id) => !isWithin(scope, id)))
         report('certificates from another namespace');
@@ -198,18 +198,18 @@ class ItemFinder {
   async #addSvids(scope: Scope, mount: ItemMount): Promise<void> {
     await this.#addMatching(scope, mount, () => true);
     // A role may have been changed or deleted since.
-    for await (const use of iterateUsesBelow(this.#search.host, scope, mount.path))
+    for await (const use of iterateUsesBelow(this.#search.runtime, scope, mount.path))
       if (use.ttlSeconds > 0 && !use.isMerged) await this.#addUse(use, false);
   }
 
   /** Uses are recorded by entity, so a contained credential also gets those of its holder's other credentials. */
   async #addCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
-    const { host, tally } = this.#search;
+    const { runtime, tally } = this.#search;
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
     const callers: UseCaller[] = [];
     const principals = new Set(tally.containment.principals);
-    for await (const scope of scanScopes(host, rootScope))
-      for await (const caller of iterateCallers(host, scope.id)) {
+    for await (const scope of scanScopes(runtime, rootScope))
+      for await (const caller of iterateCallers(runtime, scope.id)) {
         const isOwnLogin = principals.has(caller.login);
         if (isOwnLogin) this.#checkEntity(caller, entityIds);
         const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
@@ -230,10 +230,10 @@ class ItemFinder {
   }
 
   async #addUses(caller: UseCaller, isCertain: boolean): Promise<void> {
-    const { host } = this.#search;
-    for await (const use of iterateUsesOfCaller(host, caller))
+    const { runtime } = this.#search;
+    for await (const use of iterateUsesOfCaller(runtime, caller))
       if (!use.isMissing && use.lastMs + useResolutionMs > this.#fromMs) await this.#addUse(use, isCertain);
-    for await (const { path, lastMs } of iterateDetachedUses(host, caller))
+    for await (const { path, lastMs } of iterateDetachedUses(runtime, caller))
       if (lastMs + useResolutionMs > this.#fromMs && this.#detachedPaths.size < gapsListedMax)
         this.#detachedPaths.add(path);
   }
@@ -245,9 +245,9 @@ class ItemFinder {
   }
 
   async #addUse(use: FoundUse, isCertain: boolean): Promise<void> {
-    const { host, tally } = this.#search;
+    const { runtime, tally } = this.#search;
     const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
-    const mount = findItemMount(host, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
+    const mount = findItemMount(runtime, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
     const recorded = use.path.slice(mount?.path.length ?? 0);
     const predatesKvUpgrade = mount?.engine === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
     const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
@@ -270,21 +270,21 @@ class ItemFinder {
       isCertain: isCertain && !isMerged,
       lastUsedMs,
     };
-    this.#add(createItem(host, { scope, mount }, { ...change, blockedMs: tally.containment.blockedMs }));
+    this.#add(createItem(runtime, { scope, mount }, { ...change, blockedMs: tally.containment.blockedMs }));
   }
 
   async #addFolder({ scope, capability, path: folder }: Use): Promise<void> {
     const key = `${scope.id} ${capability} ${folder}`;
     if (this.#expandedFolders.has(key)) return;
     this.#expandedFolders.add(key);
-    for (const mount of listItemMounts(this.#search.host, scope))
+    for (const mount of listItemMounts(this.#search.runtime, scope))
       if (folder.startsWith(mount.path) || mount.path.startsWith(folder))
         await this.#addMatching(scope, mount, (path, needed) => needed === capability && path.startsWith(folder));
   }
 
   #checkRecord(): void {
-    const { host, tally, flush, untilMs, unlinked } = this.#search;
-    const evidence = readEvidence(host, tally.scope, flush, { withDescendants: true });
+    const { runtime, tally, flush, untilMs, unlinked } = this.#search;
+    const evidence = readEvidence(runtime, tally.scope, flush, { withDescendants: true });
     const format = (ms: number): string => new Date(ms).toISOString();
     if (this.#fromMs < evidence.startMs && evidence.startMs <= flush.nowMs - useRetentionMs)
       this.#problems.add(`Uses before ${format(evidence.startMs).slice(0, 10)} have expired.`);
@@ -307,20 +307,20 @@ class ItemFinder {
   }
 
   async #addAllowed(callers: readonly PolicyHolder[], entityId: string): Promise<void> {
-    const { host, call, tally } = this.#search;
+    const { runtime, call, tally } = this.#search;
     const { containment, scope: home } = tally;
-    const grants = await mapYielding(listLogins(host, home, containment), ({ mount, path = '' }) =>
-      findGrant(host, home, call, mount.path + path),
+    const grants = await mapYielding(listLogins(runtime, home, containment), ({ mount, path = '' }) =>
+      findGrant(runtime, home, call, mount.path + path),
     );
     const own = [containment, ...grants].map((one) => ({
       namespace: home.id,
       entityId,
       policies: one?.policies ?? [],
     }));
-    for await (const scope of scanScopes(host, home)) {
+    for await (const scope of scanScopes(runtime, home)) {
       if (this.#isFull()) return;
-      const acls = new Set(await mapYielding([...own, ...callers], (holder) => resolveAcl(host, holder, scope)));
-      for (const mount of listItemMounts(host, scope))
+      const acls = new Set(await mapYielding([...own, ...callers], (holder) => resolveAcl(runtime, holder, scope)));
+      for (const mount of listItemMounts(runtime, scope))
         for (const acl of acls) {
           this.#checks++;
           await yieldIfTimeSliceElapsed(this.#pacer);
@@ -339,7 +339,7 @@ class ItemFinder {
     matches: (path: string, capability: string) => boolean,
   ): Promise<void> {
     for (const exposure of this.#isFull() ? [] : listExposures(mount))
-      for await (const key of scanKeys(getScanState(this.#search.host, mount.id), exposure.prefix)) {
+      for await (const key of scanKeys(getScanState(this.#search.runtime, mount.id), exposure.prefix)) {
         if (this.#isFull()) return;
         this.#checks += exposure.paths.length;
         const name = key.slice(exposure.prefix.length);
@@ -356,11 +356,11 @@ class ItemFinder {
     use: Pick<ContainmentItem, 'isCertain' | 'lastUsedMs'>,
     recorded?: FoundUse,
   ): void {
-    const { host, call, tally } = this.#search;
+    const { runtime, call, tally } = this.#search;
     const untilMs = recorded?.isUnlinked ? call.now : this.#search.untilMs;
     const { mount, exposure, name, path } = candidate;
     const { kind, findTtlSeconds = () => unknownTtl, findExpiryMs } = exposure;
-    const state = getScanState(host, mount.id);
+    const state = getScanState(runtime, mount.id);
     const current = findTtlSeconds(state, name, recorded?.isUnlinked ?? this.#rollbackMs > 0);
     const ttlSeconds = Math.max(recorded?.ttlSeconds ?? 0, current === 0 ? mount.maxLeaseTtlSeconds : (current ?? 0));
     const knownExpiryMs = recorded && findExpiryMs?.(state, name, recorded.caller.entityId);
@@ -370,7 +370,7 @@ class ItemFinder {
     // A recorded lifetime counts down, even if it is unknown.
     const estimatedMs = ttlSeconds < unknownTtl / 2 ? issuedMs + 1000 * ttlSeconds : 0;
     const validUntilMs = knownExpiryMs === undefined ? estimatedMs : Math.max(knownExpiryMs, use.lastUsedMs);
-    const item = createItem(host, candidate, {
+    const item = createItem(runtime, candidate, {
       ...use,
       kind,
       name,
@@ -407,24 +407,24 @@ function listExposures(mount: ItemMount | undefined): readonly Exposure[] {
   return (mount && exposuresByEngine[(mount.path.startsWith('auth/') ? 'auth/' : '') + mount.engine]) ?? [];
 }
 
-function listItemMounts(host: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {
-  const ids = [mounts.identity, ...readMountTable(getRoutingState(host, mounts)).mounts.map(({ id }) => id)];
-  return ids.flatMap((id) => findItemMount(host, id) ?? []);
+function listItemMounts(runtime: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {
+  const ids = [mounts.identity, ...readMountTable(getRoutingState(runtime, mounts)).mounts.map(({ id }) => id)];
+  return ids.flatMap((id) => findItemMount(runtime, id) ?? []);
 }
 
 /** Returns a caller's current ACL, also if its entity has been disabled or deleted since. */
 function resolveAcl(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   { namespace, entityId, policies }: PolicyHolder,
   scope: Scope,
 ): Acl | undefined {
   const token = { namespace: encodeNamespaceId(NamespaceId(namespace)), entityId, policies };
   const inherited = listIdentityPolicies(
-    readIdentity(host, { mounts: getNamespaceMounts(NamespaceId(namespace)) }, entityId),
+    readIdentity(runtime, { mounts: getNamespaceMounts(NamespaceId(namespace)) }, entityId),
   );
   try {
     const withoutEntity = { ...token, entityId: '', policies: [...policies, ...inherited] };
-    return (resolvePermissions(host, token, scope) ?? resolvePermissions(host, withoutEntity, scope))?.acl;
+    return (resolvePermissions(runtime, token, scope) ?? resolvePermissions(runtime, withoutEntity, scope))?.acl;
   } catch (error) {
     // Policies above the size limit allow nothing.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;

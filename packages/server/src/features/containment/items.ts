@@ -8,9 +8,9 @@ import { parsePrincipal } from '@lockstep/contract/provenance';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
-import { getScanState } from '../access/credentials.ts';
+import { getScanState } from '../inventory/credentials.ts';
 import { findRevision, isReplaced } from './revisions.ts';
 import { isUnconfirmed } from './services.ts';
 
@@ -22,11 +22,11 @@ export interface ItemMount {
   readonly maxLeaseTtlSeconds: number;
 }
 
-export function findItemMount(host: StateReader, id: string): ItemMount | undefined {
+export function findItemMount(runtime: StateReader, id: string): ItemMount | undefined {
   const mounts = getSiblingMounts(id);
   if (id === mounts.identity)
     return { id: MountId(id), path: 'identity/', engine: 'identity', maxLeaseTtlSeconds: systemLeaseTtlSeconds };
-  const found = findMountById(getRoutingState(host, mounts), id);
+  const found = findMountById(getRoutingState(runtime, mounts), id);
   return found && { ...found.view, engine: found.kind };
 }
 
@@ -35,7 +35,7 @@ export function findItemMount(host: StateReader, id: string): ItemMount | undefi
  * a remount.
  */
 export function createItem(
-  host: StateReader,
+  runtime: StateReader,
   { scope, mount }: { readonly scope: Scope; readonly mount: ItemMount | undefined },
   fields: Pick<ContainmentItem, 'kind' | 'path' | 'blockedMs'> & Partial<ContainmentItem>,
 ): ContainmentItem {
@@ -47,23 +47,24 @@ export function createItem(
     namespace: scope.id,
     mount: mount?.id ?? '',
     mountPath: mount?.path ?? '',
-    revision: mount === undefined || name === '' ? '' : findRevision(mount.engine, getScanState(host, mount.id), name),
+    revision:
+      mount === undefined || name === '' ? '' : findRevision(mount.engine, getScanState(runtime, mount.id), name),
     ...fields,
   };
 }
 
 /** Reports whether an item still needs attention. `stableMs` is the time without jumps that a wrong clock could explain. */
-export function isItemOpen(host: StateReader, item: ContainmentItem, stableMs: number): boolean {
-  if (item.kind === 'service') return isUnconfirmed(host, item);
+export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs: number): boolean {
+  if (item.kind === 'service') return isUnconfirmed(runtime, item);
   if (item.dismissedMs > 0) return false;
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
-  const mount = findItemMount(host, item.mount);
-  if (mount !== undefined) return !isReplaced(mount.engine, getScanState(host, mount.id), item);
+  const mount = findItemMount(runtime, item.mount);
+  if (mount !== undefined) return !isReplaced(mount.engine, getScanState(runtime, mount.id), item);
   // A new mount at the same path may accept the same login credential.
   return (
     item.kind !== 'login' ||
-    readMountTable(getRoutingState(host, getSiblingMounts(item.mount))).byPath.has(item.mountPath)
+    readMountTable(getRoutingState(runtime, getSiblingMounts(item.mount))).byPath.has(item.mountPath)
   );
 }
 
@@ -76,18 +77,18 @@ interface Login {
 }
 
 export function listLogins(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   { principals }: Pick<Containment, 'principals'>,
 ): readonly Login[] {
-  const identities = getScanState(host, scope.mounts.identity);
+  const identities = getScanState(runtime, scope.mounts.identity);
   const entity = readEntity(identities, parsePrincipal(principals[0] ?? '', 'entity')?.id ?? '');
-  const { mounts } = readMountTable(getRoutingState(host, scope.mounts));
+  const { mounts } = readMountTable(getRoutingState(runtime, scope.mounts));
   return (entity?.aliasIds ?? []).flatMap((id): readonly Login[] => {
     const { name = '', mountAccessor } = readAlias(identities, id) ?? {};
-    const mount = findItemMount(host, mounts.find(({ accessor }) => accessor === mountAccessor)?.id ?? '');
+    const mount = findItemMount(runtime, mounts.find(({ accessor }) => accessor === mountAccessor)?.id ?? '');
     if (mount === undefined) return [];
-    const state = getScanState(host, mount.id);
+    const state = getScanState(runtime, mount.id);
     if (mount.engine === 'userpass') return [{ mount, name, path: `users/${name.toLowerCase()}` }];
     if (mount.engine !== 'approle') return [{ mount, name, path: undefined }];
     const salt = readSalt(state);
@@ -97,15 +98,19 @@ export function listLogins(
 }
 
 /** Returns an item for each credential with which the entity could log in again after a release. */
-export function listLoginItems(host: StateReader, scope: Scope, containment: Containment): readonly ContainmentItem[] {
-  return listLogins(host, scope, containment).flatMap(({ mount, name, path = `login/${name}` }) => {
-    const state = getScanState(host, mount.id);
+export function listLoginItems(
+  runtime: StateReader,
+  scope: Scope,
+  containment: Containment,
+): readonly ContainmentItem[] {
+  return listLogins(runtime, scope, containment).flatMap(({ mount, name, path = `login/${name}` }) => {
+    const state = getScanState(runtime, mount.id);
     // The scan destroys the secret IDs.
     if (mount.engine === 'approle' && appRoles.find(state, name)?.needsSecretId === true) return [];
     if (mount.engine === 'userpass' && users.find(state, name) === undefined) return [];
     return [
       createItem(
-        host,
+        runtime,
         { scope, mount },
         { kind: 'login', path, name, isCertain: true, blockedMs: containment.blockedMs },
       ),

@@ -14,7 +14,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen } from './items.ts';
@@ -24,19 +24,19 @@ import { getStore, listItems } from './store.ts';
 
 /** Dismisses items by ID or path. A path that is in several lists is ambiguous. */
 export async function dismissItems(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   containment: Containment,
   { items: names, reason }: { readonly items: readonly string[]; readonly reason: string },
 ): Promise<Decision<TokenFact>> {
   const { key } = containment;
-  const { problems } = requireScan(host, containment);
-  const stored = (await listItems(host, containment)).filter(({ id }) => id !== evidenceItemId);
-  const open = new Set(await filterOpenItems(host, call, stored));
+  const { problems } = requireScan(runtime, containment);
+  const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
+  const open = new Set(await filterOpenItems(runtime, call, stored));
   const entries = await mapYielding(stored, (item) => {
-    const path = formatFullPath(host, call, item);
+    const path = formatFullPath(runtime, call, item);
     const short =
-      findItemMount(host, item.mount)?.engine === 'kv'
+      findItemMount(runtime, item.mount)?.engine === 'kv'
         ? path.slice(0, -item.path.length) + item.path.replace(/^data\//, '')
         : path;
     return [...new Set([item.id, path, short])].map((name) => ({ name, item }));
@@ -73,16 +73,16 @@ export async function dismissItems(
 }
 
 /** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */
-export async function rotateAccounts(host: Host, call: Call, containment: Containment): Promise<RotateResponse> {
-  requireScan(host, containment);
+export async function rotateAccounts(runtime: Runtime, call: Call, containment: Containment): Promise<RotateResponse> {
+  requireScan(runtime, containment);
   const endMs = performance.now() + rotationDurationMsMax;
-  const accounts = await listOpenItems(host, call, containment, 'static-account');
+  const accounts = await listOpenItems(runtime, call, containment, 'static-account');
   const rotated: string[] = [];
   const failed: { readonly path: string; readonly error: string }[] = [];
   for (const item of accounts) {
     if (performance.now() > endMs) break;
-    const path = formatFullPath(host, call, item);
-    const error = await rotateAccount(host, call, item);
+    const path = formatFullPath(runtime, call, item);
+    const error = await rotateAccount(runtime, call, item);
     if (error === undefined) rotated.push(path);
     else failed.push({ path, error });
   }
@@ -90,14 +90,14 @@ export async function rotateAccounts(host: Host, call: Call, containment: Contai
 }
 
 /** Returns an error message, or undefined once the account is replaced. */
-async function rotateAccount(host: Host, call: Call, item: ContainmentItem): Promise<string | undefined> {
-  const mount = findItemMount(host, item.mount);
+async function rotateAccount(runtime: Runtime, call: Call, item: ContainmentItem): Promise<string | undefined> {
+  const mount = findItemMount(runtime, item.mount);
   if (mount === undefined) return 'the mount was disabled; change the credential in the system that accepts it';
   // One rotation finishes a pending one, and each of the role's two accounts needs another.
   for (let rotation = 0; rotation < 3; rotation++) {
-    const response = await handleRequest(host, {
+    const response = await handleRequest(runtime, {
       operation: 'write',
-      namespace: call.namespace.path + formatItem(host, call, item).namespace,
+      namespace: call.namespace.path + formatItem(runtime, call, item).namespace,
       path: `${mount.path}rotate-role/${item.name}`,
       data: {},
       token: call.presentedToken,
@@ -110,23 +110,23 @@ async function rotateAccount(host: Host, call: Call, item: ContainmentItem): Pro
       signal: call.signal,
     });
     if (response.kind === 'error') return response.messages.join('; ');
-    if (!isItemOpen(host, item, call.now)) return undefined;
+    if (!isItemOpen(runtime, item, call.now)) return undefined;
   }
   return 'the role was recreated; check its accounts, and dismiss the item';
 }
 
 /** Allows new logins of a contained principal. */
-export async function release(host: Host, call: Call, containment: Containment): Promise<Decision<TokenFact>> {
+export async function release(runtime: Runtime, call: Call, containment: Containment): Promise<Decision<TokenFact>> {
   const { key } = containment;
   if (containment.release !== undefined)
-    return { reply: { data: { containment: formatContainment(host, call, containment) } } };
+    return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
   if (!readScan(call.state, key).isFinished)
     throw new LockstepError(
       'failed-precondition',
       'credentials of this principal are still being revoked; read the status',
     );
-  const logins = (await listOpenItems(host, call, containment, 'login')).map((item) =>
-    formatFullPath(host, call, item),
+  const logins = (await listOpenItems(runtime, call, containment, 'login')).map((item) =>
+    formatFullPath(runtime, call, item),
   );
   if (logins.length > 0)
     throw new LockstepError(
@@ -142,27 +142,27 @@ export async function release(host: Host, call: Call, containment: Containment):
     facts: [{ type: 'containmentReleased', ...released }],
     events: [buildEvent('release', containment)],
     reply: {
-      data: { containment: formatContainment(host, call, { ...containment, release: released }) },
+      data: { containment: formatContainment(runtime, call, { ...containment, release: released }) },
       ...(others.length === 0 ? {} : { warnings: [...new Set(others)] }),
     },
   };
 }
 
 async function listOpenItems(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   containment: Containment,
   kind: string,
 ): Promise<readonly ContainmentItem[]> {
   return await filterOpenItems(
-    host,
+    runtime,
     call,
-    (await listItems(host, containment)).filter((item) => item.kind === kind),
+    (await listItems(runtime, containment)).filter((item) => item.kind === kind),
   );
 }
 
-function requireScan(host: Host, { key }: Containment): ReturnType<typeof readScan> {
-  const scan = readScan(getStore(host), key);
+function requireScan(runtime: Runtime, { key }: Containment): ReturnType<typeof readScan> {
+  const scan = readScan(getStore(runtime), key);
   if (scan.scannedMs > 0) return scan;
   throw new LockstepError(
     'failed-precondition',
@@ -170,7 +170,7 @@ function requireScan(host: Host, { key }: Containment): ReturnType<typeof readSc
   );
 }
 
-function formatFullPath(host: Host, call: Call, item: ContainmentItem): string {
-  const { namespace, path } = formatItem(host, call, item);
+function formatFullPath(runtime: Runtime, call: Call, item: ContainmentItem): string {
+  const { namespace, path } = formatItem(runtime, call, item);
   return namespace + path;
 }

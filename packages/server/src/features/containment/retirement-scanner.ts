@@ -9,9 +9,9 @@ import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { recordInBatches } from '../../request/batches.ts';
-import type { Credential } from '../access/credentials.ts';
+import type { Credential } from '../inventory/credentials.ts';
 import { recordsPerBatchMax, rescanPauseFactor, retirementsPerScanMax } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
@@ -21,39 +21,39 @@ import { getStore, toFactRecord } from './store.ts';
  * scans are spaced out, and one serves many retirements.
  */
 export class RetirementScanner {
-  readonly #host: Host;
+  readonly #runtime: Runtime;
   readonly #signal: AbortSignal;
   /** Monotonic time before which no scan starts. */
   #pausedUntilMs = 0;
 
   /** @param signal - Aborts when the node stops. */
-  constructor(host: Host, signal: AbortSignal) {
-    this.#host = host;
+  constructor(runtime: Runtime, signal: AbortSignal) {
+    this.#runtime = runtime;
     this.#signal = signal;
   }
 
   /** Only the leader calls it, one call at a time. */
   async run(): Promise<void> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const startMs = performance.now();
     if (startMs < this.#pausedUntilMs) return;
-    const { restoredIndex } = host;
-    const store = getStore(host);
+    const { restoredIndex } = runtime;
+    const store = getStore(runtime);
     const [pending, oldest] = [
       await store.keys({ prefix: retiringPrefix, limit: retirementsPerScanMax }),
       await store.keys({ prefix: retirementExpiryPrefix, limit: recordsPerBatchMax }),
     ];
     const isExpired = (nowMs: number) => (key: string) => {
       const { expiresMs, principal } = parseRetirementExpiryKey(key);
-      return expiresMs <= nowMs + host.time.offsetMs && store.get(retiringPrefix + principal) === undefined;
+      return expiresMs <= nowMs + runtime.time.offsetMs && store.get(retiringPrefix + principal) === undefined;
     };
-    if (pending.length === 0 && !oldest.some(isExpired(host.estimateNowMs(0)))) return;
-    const call = { now: await host.confirmRead(startMs + requestDeadlineMs), signal: this.#signal };
+    if (pending.length === 0 && !oldest.some(isExpired(runtime.estimateNowMs(0)))) return;
+    const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal: this.#signal };
     try {
       if (pending.length > 0) await this.#scan(call, pending, restoredIndex);
-      await recordInBatches(host, oldest.filter(isExpired(call.now)), {
+      await recordInBatches(runtime, oldest.filter(isExpired(call.now)), {
         restoredIndex,
-        build: (keys) => ({ facts: [toFactRecord(host, { type: 'retirementsExpired', keys })] }),
+        build: (keys) => ({ facts: [toFactRecord(runtime, { type: 'retirementsExpired', keys })] }),
       });
     } finally {
       this.#pausedUntilMs = performance.now() + rescanPauseFactor.min * (performance.now() - startMs);
@@ -61,20 +61,20 @@ export class RetirementScanner {
   }
 
   async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[], restoredIndex: number): Promise<void> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const principals = keys.map((key) => key.slice(retiringPrefix.length));
     const retiring = new Set(principals);
     const findBlock = (principal: string): Block | undefined =>
-      retiring.has(principal) ? findRetirement(getStore(host), principal) : undefined;
+      retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
       isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
-    const { isComplete, failed } = await revokeMatching(host, { kind: 'retired', call, restoredIndex, match });
+    const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, restoredIndex, match });
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
     const finished = isComplete ? principals.filter((principal) => !failed.has(principal)) : [];
-    await recordInBatches(host, finished, {
+    await recordInBatches(runtime, finished, {
       restoredIndex,
       countMax: recordsPerBatchMax,
-      build: (part) => ({ facts: [toFactRecord(host, { type: 'retirementsScanned', principals: part })] }),
+      build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', principals: part })] }),
     });
   }
 }

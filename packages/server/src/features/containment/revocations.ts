@@ -4,16 +4,16 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
-import type { Credential } from '../access/credentials.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
+import type { Credential } from '../inventory/credentials.ts';
 
 /** Only marks leases. The scheduler revokes them, and shares its capacity between tenants. */
 export async function buildRevocations(
-  host: EngineRunner,
+  runtime: EngineRunner,
   { now, signal }: Pick<Call, 'now' | 'signal'>,
   batch: readonly Credential[],
 ): Promise<readonly FactRecord[]> {
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   const facts: FactRecord[] = [];
   for (const one of batch) {
     if (one.kind === 'token') {
@@ -29,7 +29,7 @@ export async function buildRevocations(
     ({ mount }) => mount,
   )) {
     const decision = await store.revoke(
-      host.createInternalCall(view, now, signal),
+      runtime.createInternalCall(view, now, signal),
       group.map(({ stored }) => stored.key),
     );
     facts.push(...(decision.facts ?? []).map((fact) => ({ mount: view.id, factVersion, fact })));

@@ -1,10 +1,10 @@
 import type { Call } from '@lockstep/contract/engine';
 import { tryRecordInBatches } from '../../request/batches.ts';
-import type { Host } from '../../request/host.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findScope, rootScope } from '../../request/scope.ts';
 import { isClusterFailure } from '../../telemetry/job-failures.ts';
-import { type Credential, scanCredentialSources } from '../access/credentials.ts';
+import { type Credential, scanCredentialSources } from '../inventory/credentials.ts';
 import { recordsPerBatchMax } from './limits.ts';
 import { buildRevocations } from './revocations.ts';
 
@@ -27,7 +27,7 @@ export interface RevocationResult<Owner> {
 
 /** Scans all credentials of the cluster, and revokes the matching ones. It reports and skips a credential or mount that fails. */
 export async function revokeMatching<Owner>(
-  host: EngineRunner & Pick<Host, 'jobFailures'>,
+  runtime: EngineRunner & Pick<Runtime, 'jobFailures'>,
   { kind, call, restoredIndex, match }: RevocationScan<Owner>,
 ): Promise<RevocationResult<Owner>> {
   const result = { hasRevoked: false, isComplete: true, failed: new Set<Owner>() };
@@ -37,11 +37,11 @@ export async function revokeMatching<Owner>(
   const flush = async (): Promise<void> => {
     // Each source has its own transactions, so a tenant that disables a mount causes no conflict for another.
     for (const [job, items] of Map.groupBy(pending.splice(0), (item) => item.job)) {
-      const errors = await tryRecordInBatches(host, items, {
+      const errors = await tryRecordInBatches(runtime, items, {
         restoredIndex,
         build: async (part) => ({
           facts: await buildRevocations(
-            host,
+            runtime,
             call,
             part.map(({ credential }) => credential),
           ),
@@ -52,7 +52,7 @@ export async function revokeMatching<Owner>(
       for (const owner of [...errors.keys()].flatMap(({ owners }) => owners)) result.failed.add(owner);
     }
   };
-  for await (const { scope, path, credentials } of scanCredentialSources(host, call, rootScope)) {
+  for await (const { scope, path, credentials } of scanCredentialSources(runtime, call, rootScope)) {
     const job = `the revocation of ${kind} credentials in ${scope.path}${path}`;
     jobs.push(job);
     try {
@@ -64,14 +64,14 @@ export async function revokeMatching<Owner>(
     } catch (error) {
       if (isClusterFailure(error)) throw error;
       // A namespace that was deleted during the scan has no credentials.
-      if (findScope(host, scope.id) === undefined) continue;
+      if (findScope(runtime, scope.id) === undefined) continue;
       result.isComplete = false;
       errorsByJob.set(job, error);
     }
   }
   await flush();
   for (const job of jobs)
-    if (errorsByJob.has(job)) host.jobFailures.add(job, errorsByJob.get(job));
-    else host.jobFailures.clear(job);
+    if (errorsByJob.has(job)) runtime.jobFailures.add(job, errorsByJob.get(job));
+    else runtime.jobFailures.clear(job);
   return result;
 }

@@ -12,8 +12,8 @@ import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import type { Host } from '../../request/host.ts';
-import type { FlushMembers } from '../access/uses/evidence.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { listUnwrittenContainments } from './carryover.ts';
 import { contain, previewContainment } from './contain.ts';
 import { requireContainment } from './find-containment.ts';
@@ -56,7 +56,7 @@ const containFields = refuseNulls({
 });
 
 /** Returns the routes. They use the token store's state. */
-export function containmentRoutes(host: Host, flushMembers: FlushMembers): Engine {
+export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {
   return defineEngine<TokenFact>({
     kind: 'containment',
     description: 'containment of stolen credentials',
@@ -69,7 +69,7 @@ export function containmentRoutes(host: Host, flushMembers: FlushMembers): Engin
         path: 'containment',
         summary: "List the namespace's containments",
         fields: { after: textField({ description: 'Start after this ID', default: '', max: 64 }), limit },
-        handle: async (call, page) => ({ reply: { data: await listContainments(host, call, page) } }),
+        handle: async (call, page) => ({ reply: { data: await listContainments(runtime, call, page) } }),
       }),
       route({
         ...common,
@@ -79,13 +79,15 @@ export function containmentRoutes(host: Host, flushMembers: FlushMembers): Engin
         handle: async (call, fields) => {
           const sinceSeconds = fields.since.trim() === '' ? undefined : parseDuration('since', fields.since);
           const options = { ...fields, sinceSeconds, principal: parseSelector(call, fields) };
-          if (!fields.dry_run) return await contain(host, call, options);
+          if (!fields.dry_run) return await contain(runtime, call, options);
           return {
-            reply: { data: await host.withoutTracking(() => previewContainment(host, call, options, flushMembers)) },
+            reply: {
+              data: await runtime.withoutTracking(() => previewContainment(runtime, call, options, flushMembers)),
+            },
           };
         },
       }),
-      ...followUpRoutes(host),
+      ...followUpRoutes(runtime),
     ],
     apply: () => {
       throw new Error('containments are applied by the token engine');
@@ -93,9 +95,9 @@ export function containmentRoutes(host: Host, flushMembers: FlushMembers): Engin
   });
 }
 
-function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
+function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
   const find = (call: Call, fields: { readonly principal: string }): Promise<Containment> =>
-    requireContainment(host, call, parseSelector(call, fields));
+    requireContainment(runtime, call, parseSelector(call, fields));
   const items = listField({ description: 'IDs or paths of items, or evidence', required: true, max: pageSizeMax });
   return [
     route({
@@ -104,7 +106,7 @@ function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
       summary: 'Read what remains of a containment',
       fields: refuseNulls({ principal, offset: integerField({ description: 'Entries to skip', default: 0 }), limit }),
       handle: async (call, fields) => ({
-        reply: { data: await readStatus(host, call, await find(call, fields), fields) },
+        reply: { data: await readStatus(runtime, call, await find(call, fields), fields) },
       }),
     }),
     route({
@@ -112,7 +114,7 @@ function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
       path: 'containment/dismiss',
       summary: 'Remove items from the lists of a containment',
       fields: refuseNulls({ principal, items, reason }),
-      handle: async (call, fields) => dismissItems(host, call, await find(call, fields), fields),
+      handle: async (call, fields) => dismissItems(runtime, call, await find(call, fields), fields),
     }),
     route({
       ...common,
@@ -125,7 +127,7 @@ function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
           reply: {},
           ignoresConflicts: 'each rotation is a request of its own',
           effect: async (during) => ({
-            reply: { data: await host.withoutTracking(() => rotateAccounts(host, during, containment)) },
+            reply: { data: await runtime.withoutTracking(() => rotateAccounts(runtime, during, containment)) },
           }),
         };
       },
@@ -135,7 +137,7 @@ function followUpRoutes(host: Host): readonly Route<TokenFact>[] {
       path: 'containment/release',
       summary: 'Allow new logins of a contained principal',
       fields: refuseNulls({ principal }),
-      handle: async (call, fields) => release(host, call, await find(call, fields)),
+      handle: async (call, fields) => release(runtime, call, await find(call, fields)),
     }),
   ];
 }
@@ -146,15 +148,15 @@ function parseSelector(call: Call, fields: { readonly principal: string }): Secr
 }
 
 /** Works before an upgrade is finished too, because the restore of an older snapshot keeps the blocks. */
-async function listContainments(host: Host, call: Call, page: PageRequest): Promise<ContainmentList> {
+async function listContainments(runtime: Runtime, call: Call, page: PageRequest): Promise<ContainmentList> {
   const byId = new Map<string, Containment>();
-  for await (const one of scanContainments(host, call.namespace.id, page.after))
+  for await (const one of scanContainments(runtime, call.namespace.id, page.after))
     if (byId.set(parseContainmentKey(one.key).id, one).size > page.limit) break;
-  for (const one of await listUnwrittenContainments(host)) {
+  for (const one of await listUnwrittenContainments(runtime)) {
     const { namespace, id } = parseContainmentKey(one.key);
     if (namespace === call.namespace.id && id > page.after && !byId.has(id)) byId.set(id, one);
   }
   const selected = [...byId.values()].sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, page.limit);
-  const containments = await mapYielding(selected, (one) => formatContainment(host, call, one));
+  const containments = await mapYielding(selected, (one) => formatContainment(runtime, call, one));
   return { containments, next: byId.size > page.limit ? (containments.at(-1)?.id ?? '') : '' };
 }

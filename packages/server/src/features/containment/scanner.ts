@@ -15,12 +15,12 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { recordBatch, recordInBatches } from '../../request/batches.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import type { Scope } from '../../request/scope.ts';
-import { type Credential, findLoginPrincipal } from '../access/credentials.ts';
-import { countNames } from '../access/holdings.ts';
-import type { FlushMembers, MemberFlush } from '../access/uses/evidence.ts';
-import { type CarryoverHost, listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
+import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
+import { countNames } from '../inventory/holdings.ts';
+import type { FlushMembers, MemberFlush } from '../inventory/uses/evidence.ts';
+import { type CarryoverRuntime, listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
 import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
@@ -30,7 +30,7 @@ import { countRoom, findContainmentScope, getStore, toFactRecord } from './store
 import { SuspensionMonitor } from './suspension-monitor.ts';
 
 interface ScannerOptions {
-  readonly host: ItemSearch['host'] & CarryoverHost & Pick<Host, 'jobFailures' | 'estimateNowMs'>;
+  readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures' | 'estimateNowMs'>;
   readonly flushMembers: FlushMembers;
   /** Aborts when the node stops. */
   readonly signal: AbortSignal;
@@ -73,26 +73,26 @@ export class ContainmentScanner {
 
   constructor(options: ScannerOptions) {
     this.#options = options;
-    this.#suspensions = new SuspensionMonitor(options.host);
+    this.#suspensions = new SuspensionMonitor(options.runtime);
   }
 
   /** Runs a scan if one is due. Returns true if it has revoked anything. Only the leader calls it, one call at a time. */
   async run(): Promise<boolean> {
-    const { host, signal } = this.#options;
-    const { restoredIndex } = host;
-    if (host.factVersion < provenanceFactVersion) return false;
+    const { runtime, signal } = this.#options;
+    const { restoredIndex } = runtime;
+    if (runtime.factVersion < provenanceFactVersion) return false;
     if (restoredIndex !== this.#writtenIndex)
-      await host.jobFailures.attempt('the recording of containments after a restore', async () => {
-        await writeContainmentsBack(host, await listUnwrittenContainments(host));
+      await runtime.jobFailures.attempt('the recording of containments after a restore', async () => {
+        await writeContainmentsBack(runtime, await listUnwrittenContainments(runtime));
         this.#writtenIndex = restoredIndex;
       });
     this.#restoredIndex = restoredIndex;
-    if (readContainmentCounter(getStore(host), 'ending') === 0) {
-      if (readContainmentCounter(getStore(host), 'contained') > 0) await this.#checkSuspensions();
+    if (readContainmentCounter(getStore(runtime), 'ending') === 0) {
+      if (readContainmentCounter(getStore(runtime), 'contained') > 0) await this.#checkSuspensions();
       return false;
     }
     const startMs = performance.now();
-    const call = { now: await host.confirmRead(startMs + requestDeadlineMs), signal };
+    const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
     const targets = await this.#listTargets();
     await this.#checkSuspensions();
     if (startMs < this.#pausedUntilMs && targets.every(({ scan }) => scan.scannedMs > 0)) return false;
@@ -112,13 +112,13 @@ export class ContainmentScanner {
         scan.problems.includes(scanProblems.listing)
       ) {
         flush ??= await this.#options.flushMembers();
-        const search = { host, call, tally, flush, unlinked, untilMs: scan.startedMs };
-        const listed = await host.jobFailures.attempt(`the listing of ${name}`, () => this.#storeItems(search));
+        const search = { runtime, call, tally, flush, unlinked, untilMs: scan.startedMs };
+        const listed = await runtime.jobFailures.attempt(`the listing of ${name}`, () => this.#storeItems(search));
         problems = listed ?? [...problems, scanProblems.listing];
       }
       if (!result.isComplete) problems = [...problems, scanProblems.reading];
       if (result.failed.has(tally)) problems = [...problems, scanProblems.revoking];
-      await host.jobFailures.attempt(`the update of ${name}`, () =>
+      await runtime.jobFailures.attempt(`the update of ${name}`, () =>
         this.#storeScan(target, { problems, scannedMs: call.now }),
       );
       if (performance.now() > listingEndMs) return true;
@@ -129,21 +129,21 @@ export class ContainmentScanner {
   }
 
   async #checkSuspensions(): Promise<void> {
-    const { host, signal } = this.#options;
-    await host.jobFailures.attempt('the check for suspended services', () =>
-      this.#suspensions.check({ now: TimeMs(host.estimateNowMs(0)), signal }, this.#restoredIndex),
+    const { runtime, signal } = this.#options;
+    await runtime.jobFailures.attempt('the check for suspended services', () =>
+      this.#suspensions.check({ now: TimeMs(runtime.estimateNowMs(0)), signal }, this.#restoredIndex),
     );
   }
 
   /** Returns the unfinished containments in the order of their turns. */
   async #listTargets(): Promise<readonly Target[]> {
-    const { host } = this.#options;
-    const state = getStore(host);
+    const { runtime } = this.#options;
+    const state = getStore(runtime);
     const targets: Target[] = [];
     for await (const entry of scanKeys(state, endingIndexPrefix)) {
       const key = entry.slice(endingIndexPrefix.length);
       const containment = readContainment(state, key);
-      const scope = containment && findContainmentScope(host, containment);
+      const scope = containment && findContainmentScope(runtime, containment);
       if (containment === undefined || scope === undefined) continue;
       const tally = new CredentialTally(containment, scope);
       targets.push({ tally, scan: readScan(state, key), version: state.version(containmentPrefix + key) });
@@ -171,7 +171,7 @@ export class ContainmentScanner {
   }
 
   async #revokeMatching(call: ItemSearch['call'], targets: readonly Target[]): Promise<ScanResult> {
-    const { host } = this.#options;
+    const { runtime } = this.#options;
     const byPrincipal = Map.groupBy(
       targets.flatMap(({ tally }) => tally.containment.principals.map((principal) => ({ principal, tally }))),
       ({ principal }) => principal,
@@ -181,23 +181,31 @@ export class ContainmentScanner {
       if (isUnlinked(credential)) unlinked.set(credential.scope, 1 + (unlinked.get(credential.scope) ?? 0));
       const principals = [findLoginPrincipal(credential) ?? '', ...credential.links.map(({ principal }) => principal)];
       const tallies = new Set(principals.flatMap((one) => byPrincipal.get(one) ?? []).map(({ tally }) => tally));
-      return [...tallies].filter((tally) => tally.add(host, credential));
+      return [...tallies].filter((tally) => tally.add(runtime, credential));
     };
-    const result = await revokeMatching(host, { kind: 'contained', call, restoredIndex: this.#restoredIndex, match });
+    const result = await revokeMatching(runtime, {
+      kind: 'contained',
+      call,
+      restoredIndex: this.#restoredIndex,
+      match,
+    });
     return { ...result, unlinked };
   }
 
   /** Stores the new items. A known item keeps its revision and its dismissal. Returns the problems of the evidence. */
   async #storeItems(search: ItemSearch): Promise<readonly string[]> {
-    const { host } = this.#options;
+    const { runtime } = this.#options;
     const { key, tenant, blockedMs } = search.tally.containment;
     const { items: found, problems } = await findItems(search);
-    const added = await filterYielding(found, ({ id }) => readItem(getStore(host), key, id)?.blockedMs !== blockedMs);
-    const fitting = added.slice(0, countRoom(host, 'items', tenant));
-    await recordInBatches(host, fitting, {
+    const added = await filterYielding(
+      found,
+      ({ id }) => readItem(getStore(runtime), key, id)?.blockedMs !== blockedMs,
+    );
+    const fitting = added.slice(0, countRoom(runtime, 'items', tenant));
+    await recordInBatches(runtime, fitting, {
       restoredIndex: this.#restoredIndex,
       countMax: recordsPerBatchMax,
-      build: (items) => ({ facts: [toFactRecord(host, { type: 'containmentItemsStored', key, items })] }),
+      build: (items) => ({ facts: [toFactRecord(runtime, { type: 'containmentItemsStored', key, items })] }),
     });
     return fitting.length === added.length ? problems : [...new Set([...problems, tooManyItemsProblem])];
   }
@@ -206,7 +214,7 @@ export class ContainmentScanner {
     { tally, scan, version }: Target,
     result: Pick<ContainmentScan, 'problems' | 'scannedMs'>,
   ): Promise<void> {
-    const { host } = this.#options;
+    const { runtime } = this.#options;
     const ending = toCredentialList(tally.ending);
     const before = decodeScannedCredentials(scan);
     const revoked = { ...before.revoked };
@@ -219,7 +227,7 @@ export class ContainmentScanner {
     this.#pauseFactor = rescanPauseFactor.min;
     // A containment that was widened during this scan needs another.
     const key = containmentPrefix + scan.key;
-    if (getStore(host).version(key) !== version) return;
+    if (getStore(runtime).version(key) !== version) return;
     const fact = {
       ...scan,
       ...result,
@@ -228,6 +236,10 @@ export class ContainmentScanner {
       isFinished,
     } as const;
     const expects = [{ kind: 'unchanged', mount: clusterMounts.token, key, version }] as const;
-    await recordBatch(host, { facts: [toFactRecord(host, fact)], expects }, { restoredIndex: this.#restoredIndex });
+    await recordBatch(
+      runtime,
+      { facts: [toFactRecord(runtime, fact)], expects },
+      { restoredIndex: this.#restoredIndex },
+    );
   }
 }

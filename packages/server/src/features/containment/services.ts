@@ -9,18 +9,18 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../apply/services/records.ts';
-import type { UseCaller } from '../../apply/uses/facts.generated.ts';
-import { useResolutionMs } from '../../apply/uses/limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { useResolutionMs } from '../../apply/inventory/limits.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getRoutingState, type Scope } from '../../request/scope.ts';
 import { listAuthorLinks, listServiceLinks } from '../../request/service-links.ts';
-import { getScanState, scanServices } from '../access/credentials.ts';
-import { iterateCallers, iterateUsesBelow, iterateUsesOfCaller, type Use } from '../access/uses/read-uses.ts';
+import { getScanState, scanServices } from '../inventory/credentials.ts';
+import { iterateCallers, iterateUsesBelow, iterateUsesOfCaller, type Use } from '../inventory/uses/read-uses.ts';
 import { getStore } from './store.ts';
 
 /** Collects the services that a principal wrote, from their records and from its uses. */
 export class WrittenServices {
-  readonly #host: StateReader;
+  readonly #runtime: StateReader;
   readonly #containment: Containment;
   readonly #names = new Map<NamespaceId, Set<string>>();
   /** The namespaces in which the principal wrote an owner record. */
@@ -28,8 +28,8 @@ export class WrittenServices {
   /** The namespaces in which a merged use may stand for a write of any service. */
   readonly #merged = new Set<NamespaceId>();
 
-  constructor(host: StateReader, containment: Containment) {
-    this.#host = host;
+  constructor(runtime: StateReader, containment: Containment) {
+    this.#runtime = runtime;
     this.#containment = containment;
   }
 
@@ -38,7 +38,7 @@ export class WrittenServices {
     call: Pick<Call, 'now' | 'signal'>,
     top: Scope,
   ): AsyncGenerator<{ readonly scope: Scope; readonly name: string }> {
-    for await (const { scope, service } of scanServices(this.#host, call, top)) {
+    for await (const { scope, service } of scanServices(this.#runtime, call, top)) {
       if (!refusesLinks(this.#containment, listAuthorLinks(service))) continue;
       this.#add(scope, service.name);
       yield { scope, name: service.name };
@@ -47,7 +47,7 @@ export class WrittenServices {
 
   addUse({ scope, path, capability, lastMs, isMerged }: Use): void {
     const { sparedUntilMs, blockedMs } = this.#containment;
-    const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#host.time.offsetMs);
+    const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#runtime.time.offsetMs);
     if (latestMs <= sparedUntilMs) return;
     const name = /^sys\/services\/([^/]+)/.exec(path)?.[1];
     if (!['create', 'update'].includes(capability)) return;
@@ -66,20 +66,20 @@ export class WrittenServices {
    */
   async *scanUses(fromMs: number, skipped: ReadonlySet<string>): AsyncGenerator<Use> {
     await this.#addMerged();
-    for (const scope of [...this.#names.keys()].flatMap((id) => findScope(this.#host, id) ?? [])) {
+    for (const scope of [...this.#names.keys()].flatMap((id) => findScope(this.#runtime, id) ?? [])) {
       const exposed = await this.#selectExposed(scope, fromMs);
       if (exposed.length === 0) continue;
       const names = new Set(exposed.map(({ name }) => name));
-      for await (const caller of iterateCallers(this.#host, scope.id))
+      for await (const caller of iterateCallers(this.#runtime, scope.id))
         if (!skipped.has(caller.id) && listServiceNames(caller).some((name) => names.has(name)))
-          yield* iterateUsesOfCaller(this.#host, caller);
+          yield* iterateUsesOfCaller(this.#runtime, caller);
       yield* this.#scanMints(scope, new Set(exposed.flatMap(({ group }) => group ?? [])));
     }
   }
 
   async #addMerged(): Promise<void> {
     for (const id of this.#merged)
-      for await (const caller of iterateCallers(this.#host, id))
+      for await (const caller of iterateCallers(this.#runtime, id))
         for (const name of listServiceNames(caller)) this.#add({ id }, name);
   }
 
@@ -87,7 +87,7 @@ export class WrittenServices {
   async #findDeletions(scope: Scope): Promise<ReadonlyMap<string, number>> {
     const times = new Map<string, number>();
     for await (const { capability, path, isMerged, lastMs } of iterateUsesBelow(
-      this.#host,
+      this.#runtime,
       scope,
       getServicePath(''),
     )) {
@@ -98,9 +98,9 @@ export class WrittenServices {
   }
 
   async *#scanMints(scope: Scope, groups: ReadonlySet<string>): AsyncGenerator<Use> {
-    const { mounts } = readMountTable(getRoutingState(this.#host, scope.mounts));
+    const { mounts } = readMountTable(getRoutingState(this.#runtime, scope.mounts));
     for (const { path } of mounts.filter(({ kind }) => kind === 'spiffe' && groups.size > 0))
-      for await (const use of iterateUsesBelow(this.#host, scope, path)) {
+      for await (const use of iterateUsesBelow(this.#runtime, scope, path)) {
         const group = /^role\/hosts-(.+)\/mint/.exec(use.path.slice(path.length))?.[1];
         if (group !== undefined && (groups.has(group) || groups.has('*'))) yield use;
       }
@@ -113,7 +113,7 @@ export class WrittenServices {
   ): Promise<readonly { readonly name: string; readonly group?: string }[]> {
     const deletions = await this.#findDeletions(scope);
     const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
-      const service = readServiceRecord(getScanState(this.#host, scope.mounts.service), name);
+      const service = readServiceRecord(getScanState(this.#runtime, scope.mounts.service), name);
       const deletedMs = Math.max(deletions.get(getServicePath(name)) ?? 0, deletions.get('*') ?? 0);
       // A successor shares its callers with the deleted service, so their uses cannot be told apart.
       const replacedMs = Math.min(deletedMs, service?.createdMs ?? 0);
@@ -133,7 +133,7 @@ export class WrittenServices {
   #isUnapproved(namespace: NamespaceId, service: ServiceRecord): boolean {
     const links = this.#selfApproved.has(namespace)
       ? service.placeLinks
-      : listServiceLinks(this.#host, namespace, service);
+      : listServiceLinks(this.#runtime, namespace, service);
     return refusesLinks(this.#containment, links);
   }
 
@@ -156,22 +156,22 @@ export function describeService(
 }
 
 /** Reports whether an item's service awaits a confirmation. A restore can clear the revision; any containment then counts. */
-export function isUnconfirmed(host: StateReader, item: ContainmentItem): boolean {
-  const found = findItemService(host, item);
-  const blocks = listRefusingBlocks(getStore(host), found === undefined ? [] : listAuthorLinks(found.service));
+export function isUnconfirmed(runtime: StateReader, item: ContainmentItem): boolean {
+  const found = findItemService(runtime, item);
+  const blocks = listRefusingBlocks(getStore(runtime), found === undefined ? [] : listAuthorLinks(found.service));
   return blocks.some(({ key }) => item.revision === '' || item.revision === key);
 }
 
 /** Returns the services among `items` that a containment suspends, relative to the call's namespace. */
 export async function listSuspendedServices(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   containment: Containment,
   items: readonly ContainmentItem[],
 ): Promise<readonly string[]> {
   const names = await mapYielding(items, (item) => {
-    const found = item.kind === 'service' ? findItemService(host, item) : undefined;
-    if (found === undefined || !refusesLinks(containment, listServiceLinks(host, found.scope.id, found.service)))
+    const found = item.kind === 'service' ? findItemService(runtime, item) : undefined;
+    if (found === undefined || !refusesLinks(containment, listServiceLinks(runtime, found.scope.id, found.service)))
       return [];
     return found.scope.path.slice(call.namespace.path.length) + item.name;
   });
@@ -179,10 +179,10 @@ export async function listSuspendedServices(
 }
 
 function findItemService(
-  host: StateReader,
+  runtime: StateReader,
   { namespace, name }: ContainmentItem,
 ): { readonly scope: Scope; readonly service: ServiceRecord } | undefined {
-  const scope = findScope(host, NamespaceId(namespace));
-  const service = scope && readServiceRecord(getScanState(host, scope.mounts.service), name);
+  const scope = findScope(runtime, NamespaceId(namespace));
+  const service = scope && readServiceRecord(getScanState(runtime, scope.mounts.service), name);
   return scope && service && { scope, service };
 }

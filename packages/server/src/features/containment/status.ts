@@ -7,10 +7,10 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { areRequestedCallsAllowed } from '../../apply/external-calls.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getCallScope } from '../../request/scope.ts';
-import { getScanState } from '../access/credentials.ts';
-import { createHoldings } from '../access/holdings.ts';
+import { getScanState } from '../inventory/credentials.ts';
+import { createHoldings } from '../inventory/holdings.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins } from './items.ts';
 import { getStore, listItems } from './store.ts';
@@ -67,17 +67,17 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
 };
 
 export async function readStatus(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   containment: Containment,
   page: Page,
 ): Promise<json.ContainmentStatus> {
   // Read the scan first. A scan is stored after its items, so none of those can be missing.
-  const scan = readScan(getStore(host), containment.key);
-  const summary = formatContainment(host, call, containment);
-  const items = await listItems(host, containment);
-  const open = new Set(await filterOpenItems(host, call, items));
-  const lists = await formatLists(host, call, [...open], page);
+  const scan = readScan(getStore(runtime), containment.key);
+  const summary = formatContainment(runtime, call, containment);
+  const items = await listItems(runtime, containment);
+  const open = new Set(await filterOpenItems(runtime, call, items));
+  const lists = await formatLists(runtime, call, [...open], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
@@ -89,17 +89,17 @@ export async function readStatus(
     containment: summary,
     is_resolved: scan.isFinished && hasEvidence && Object.values(lists).every(({ total }) => total === 0),
     scan_time: formatTime(scan.scannedMs),
-    suspended_services: await listSuspendedServices(host, call, containment, items),
+    suspended_services: await listSuspendedServices(runtime, call, containment, items),
     ...credentials,
     ...lists,
     closed: {
       total: closed.length,
-      items: closed.slice(page.offset, page.offset + page.limit).map((item) => formatItem(host, call, item)),
+      items: closed.slice(page.offset, page.offset + page.limit).map((item) => formatItem(runtime, call, item)),
     },
     dismissed: {
       total: dismissed.length,
       items: dismissed.slice(page.offset, page.offset + page.limit).map((item) => ({
-        ...formatItem(host, call, item),
+        ...formatItem(runtime, call, item),
         dismissed_time: new Date(item.dismissedMs).toISOString(),
         dismissed_by: item.dismissedBy,
         reason: item.reason,
@@ -107,7 +107,7 @@ export async function readStatus(
     },
     evidence: { is_complete: problems.length === 0, problems, is_dismissed: accepted !== undefined },
     notes: [
-      ...listNotes(host, containment, credentials),
+      ...listNotes(runtime, containment, credentials),
       ...(accepted
         ? [
             `${accepted.dismissedBy} accepted the incomplete evidence at ${formatTime(accepted.dismissedMs)}. ${accepted.reason}`.trim(),
@@ -125,22 +125,22 @@ export function decodeScannedCredentials({
 }
 
 export function filterOpenItems(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   items: readonly ContainmentItem[],
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
-  return filterYielding(items, (item) => isItemOpen(host, item, stableMs));
+  return filterYielding(items, (item) => isItemOpen(runtime, item, stableMs));
 }
 
 /** Sorts open items into their lists. Returns a page of each, with the certain items first. */
 export async function formatLists(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   items: readonly ContainmentItem[],
   { offset, limit }: Page,
 ): Promise<Record<ListName, json.RemainingList>> {
-  const open = await mapYielding(items, (item) => formatItem(host, call, item));
+  const open = await mapYielding(items, (item) => formatItem(runtime, call, item));
   const select = (name: ListName): json.RemainingList => {
     const list = open.filter(({ kind }) => itemKinds[kind][0] === name);
     list.sort(
@@ -151,13 +151,13 @@ export async function formatLists(
   return { valid_elsewhere: select('valid_elsewhere'), replace: select('replace'), review: select('review') };
 }
 
-export function formatItem(host: StateReader, call: Call, item: ContainmentItem): json.RemainingItem {
+export function formatItem(runtime: StateReader, call: Call, item: ContainmentItem): json.RemainingItem {
   const kind = decodeKind<json.RemainingItem>(item);
   return {
     id: item.id,
     kind,
-    namespace: findScope(host, NamespaceId(item.namespace))?.path.slice(call.namespace.path.length) ?? '(deleted)/',
-    path: (findItemMount(host, item.mount)?.path ?? item.mountPath) + item.path,
+    namespace: findScope(runtime, NamespaceId(item.namespace))?.path.slice(call.namespace.path.length) ?? '(deleted)/',
+    path: (findItemMount(runtime, item.mount)?.path ?? item.mountPath) + item.path,
     is_certain: item.isCertain,
     last_used: formatTime(item.lastUsedMs),
     valid_until: formatTime(item.validUntilMs),
@@ -169,16 +169,18 @@ export function formatItem(host: StateReader, call: Call, item: ContainmentItem)
 }
 
 /** Describes a containment of the call's namespace. A restore may have kept only its blocks. */
-export function formatContainment(host: StateReader, call: Call, containment: Containment): json.Containment {
+export function formatContainment(runtime: StateReader, call: Call, containment: Containment): json.Containment {
   const { key, principals, sparedUntilMs, blockedMs, release } = containment;
   const { id } = parseContainmentKey(key);
   const scope = getCallScope(call);
   const entityId = parsePrincipal(principals[0] ?? '', 'entity')?.id;
-  const entity = readEntity(getScanState(host, scope.mounts.identity), entityId ?? '');
+  const entity = readEntity(getScanState(runtime, scope.mounts.identity), entityId ?? '');
   const paths = [
     ...containment.paths,
     ...(entity ? [`identity/entity/name/${entity.name}`, `identity/entity/id/${entity.id}`] : []),
-    ...listLogins(host, scope, containment).flatMap(({ mount, path }) => (path === undefined ? [] : mount.path + path)),
+    ...listLogins(runtime, scope, containment).flatMap(({ mount, path }) =>
+      path === undefined ? [] : mount.path + path,
+    ),
   ];
   return {
     id,
@@ -186,11 +188,11 @@ export function formatContainment(host: StateReader, call: Call, containment: Co
     name: containment.name || (entityId === undefined ? id : `entity:${entity?.name ?? entityId}`),
     entity_id: entityId ?? containment.entityId,
     entity_name: entity?.name ?? containment.entityName,
-    state: readContainmentState(getStore(host), containment),
+    state: readContainmentState(getStore(runtime), containment),
     reason: containment.reason,
-    contained_time: new Date(containment.containedMs || blockedMs - host.time.offsetMs).toISOString(),
+    contained_time: new Date(containment.containedMs || blockedMs - runtime.time.offsetMs).toISOString(),
     contained_by: containment.containedBy,
-    spared_until: sparedUntilMs === 0 ? null : formatTime(sparedUntilMs - host.time.offsetMs),
+    spared_until: sparedUntilMs === 0 ? null : formatTime(sparedUntilMs - runtime.time.offsetMs),
     released_time: formatTime(release?.releasedMs ?? 0),
     released_by: release?.releasedBy ?? '',
     paths: [...new Set(paths)],
@@ -198,7 +200,7 @@ export function formatContainment(host: StateReader, call: Call, containment: Co
 }
 
 export function listNotes(
-  host: StateReader,
+  runtime: StateReader,
   { kind, entityName, sparedUntilMs }: Containment,
   { ending, revoked }: Pick<ScannedCredentials, 'ending' | 'revoked'>,
 ): readonly string[] {
@@ -210,7 +212,7 @@ export function listNotes(
     ],
     [sparedUntilMs > 0, 'Spared secret IDs, orphan tokens and certificates work for anyone who kept a copy.'],
     [
-      ending.counts.leases > 0 && !areRequestedCallsAllowed(host),
+      ending.counts.leases > 0 && !areRequestedCallsAllowed(runtime),
       'Leases are not revoked until an operator runs `lockstep lease resume`.',
     ],
     [revoked.certificates > 0, 'A peer accepts a revoked certificate unless it checks the CRL or OCSP.'],

@@ -14,48 +14,49 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../request/scope.ts';
-import { getScanState } from '../access/credentials.ts';
+import { getScanState } from '../inventory/credentials.ts';
 import { containmentLimits } from './limits.ts';
 
 /** Returns the token store, without tracking its reads. */
-export const getStore = (host: Pick<StateReader, 'state'>): ReadableState => getScanState(host, clusterMounts.token);
+export const getStore = (runtime: Pick<StateReader, 'state'>): ReadableState =>
+  getScanState(runtime, clusterMounts.token);
 
 export function toFactRecord({ factVersion }: StateReader, fact: ContainmentFact | RetirementFact): FactRecord {
   return { mount: clusterMounts.token, factVersion, fact: tokenFacts.encode(fact) };
 }
 
-export function findContainmentScope(host: Pick<StateReader, 'state'>, { key }: Containment): Scope | undefined {
-  return findScope(host, parseContainmentKey(key).namespace);
+export function findContainmentScope(runtime: Pick<StateReader, 'state'>, { key }: Containment): Scope | undefined {
+  return findScope(runtime, parseContainmentKey(key).namespace);
 }
 
 /** Yields the containments of one namespace or of all, in the order of their keys. */
 export async function* scanContainments(
-  host: StateReader,
+  runtime: StateReader,
   namespace?: NamespaceId,
   afterId = '',
 ): AsyncGenerator<Containment> {
   const prefix = containmentPrefix + (namespace === undefined ? '' : `${namespace}/`);
-  for await (const key of scanKeys(getStore(host), prefix, `${prefix}${afterId}\0`)) {
-    const containment = readContainment(getStore(host), key.slice(containmentPrefix.length));
+  for await (const key of scanKeys(getStore(runtime), prefix, `${prefix}${afterId}\0`)) {
+    const containment = readContainment(getStore(runtime), key.slice(containmentPrefix.length));
     if (containment !== undefined) yield containment;
   }
 }
 
-export async function listItems(host: StateReader, { key }: Containment): Promise<readonly ContainmentItem[]> {
+export async function listItems(runtime: StateReader, { key }: Containment): Promise<readonly ContainmentItem[]> {
   const items: ContainmentItem[] = [];
-  for await (const storageKey of scanKeys(getStore(host), itemsPrefix(key))) {
-    const item = readItem(getStore(host), key, storageKey.slice(itemsPrefix(key).length));
+  for await (const storageKey of scanKeys(getStore(runtime), itemsPrefix(key))) {
+    const item = readItem(getStore(runtime), key, storageKey.slice(itemsPrefix(key).length));
     if (item !== undefined) items.push(item);
   }
   return items;
 }
 
 /** Returns how many more blocks, items or retirements a top-level namespace may store. Concurrent requests can exceed it slightly. */
-export function countRoom(host: StateReader, resource: keyof typeof containmentLimits, tenant: string): number {
+export function countRoom(runtime: StateReader, resource: keyof typeof containmentLimits, tenant: string): number {
   const limits = containmentLimits[resource];
-  const read = (owner: string): number => readContainmentCounter(getStore(host), `${resource}/${owner}`);
+  const read = (owner: string): number => readContainmentCounter(getStore(runtime), `${resource}/${owner}`);
   const shares = [limits.tenant - read(tenant), limits.cluster / 2 - read('*') + read(rootNamespace)];
   return Math.max(0, Math.min(limits.cluster - read('*'), ...(tenant === rootNamespace ? [] : shares)));
 }

@@ -5,10 +5,10 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readServiceRecord } from '../../apply/services/records.ts';
 import { recordBatch } from '../../request/batches.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { readScope, type Scope } from '../../request/scope.ts';
 import { listServiceLinks } from '../../request/service-links.ts';
-import { getScanState, scanServices } from '../access/credentials.ts';
+import { getScanState, scanServices } from '../inventory/credentials.ts';
 import { rescanPauseFactor } from './limits.ts';
 import { getStore, toFactRecord } from './store.ts';
 
@@ -18,7 +18,7 @@ import { getStore, toFactRecord } from './store.ts';
  * suspensions were scanned, and repeats their scans once.
  */
 export class SuspensionMonitor {
-  readonly #host: LogWriter;
+  readonly #runtime: LogWriter;
   /** The services that a blocked principal placed. Only a containment or a restore adds one. */
   #placed: readonly { readonly scope: Scope; readonly name: string }[] = [];
   #placedRevision = '';
@@ -26,14 +26,14 @@ export class SuspensionMonitor {
   /** Monotonic time before which only a change of a containment starts a check. */
   #pausedUntilMs = 0;
 
-  constructor(host: LogWriter) {
-    this.#host = host;
+  constructor(runtime: LogWriter) {
+    this.#runtime = runtime;
   }
 
   /** Must run before each scan, and never during one. */
   async check(call: Pick<Call, 'now' | 'signal'>, restoredIndex: number): Promise<void> {
-    const host = this.#host;
-    const versions = (['ending', 'contained'] as const).map((state) => getStore(host).version(counterKey(state)));
+    const runtime = this.#runtime;
+    const versions = (['ending', 'contained'] as const).map((state) => getStore(runtime).version(counterKey(state)));
     const revision = [restoredIndex, ...versions].join();
     if (revision !== this.#placedRevision) await this.#listPlaced(call);
     else if (performance.now() < this.#pausedUntilMs) return;
@@ -42,30 +42,30 @@ export class SuspensionMonitor {
     const suspensions = await this.#listSuspensions();
     this.#pausedUntilMs = performance.now() + rescanPauseFactor.max * (performance.now() - startMs);
     for (const key of new Set(suspensions.filter(({ id }) => !this.#scanned.has(id)).map((one) => one.key))) {
-      const containment = readContainment(getStore(host), key);
+      const containment = readContainment(getStore(runtime), key);
       if (containment === undefined || containment.release !== undefined) continue;
-      if (readScan(getStore(host), key).scannedMs === 0) continue;
-      const facts = [toFactRecord(host, { ...containment, type: 'containmentStarted' })];
-      await recordBatch(host, { facts }, { restoredIndex });
+      if (readScan(getStore(runtime), key).scannedMs === 0) continue;
+      const facts = [toFactRecord(runtime, { ...containment, type: 'containmentStarted' })];
+      await recordBatch(runtime, { facts }, { restoredIndex });
     }
     this.#scanned = new Set(suspensions.map(({ id }) => id));
   }
 
   async #listPlaced(call: Pick<Call, 'now' | 'signal'>): Promise<void> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const placed = [];
-    for await (const { scope, service } of scanServices(host, call, readScope(host, rootNamespace)))
-      if (isBlocked(getStore(host), () => service.placeLinks)) placed.push({ scope, name: service.name });
+    for await (const { scope, service } of scanServices(runtime, call, readScope(runtime, rootNamespace)))
+      if (isBlocked(getStore(runtime), () => service.placeLinks)) placed.push({ scope, name: service.name });
     this.#placed = placed;
   }
 
   /** Returns an entry for each suspended service and each containment, named by `key`, that suspends it. */
   async #listSuspensions(): Promise<readonly { readonly key: string; readonly id: string }[]> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const found = await mapYielding(this.#placed, ({ scope, name }) => {
-      const service = readServiceRecord(getScanState(host, scope.mounts.service), name);
-      const links = service === undefined ? [] : listServiceLinks(host, scope.id, service);
-      return listRefusingBlocks(getStore(host), links).map(({ key }) => ({ key, id: [key, scope.id, name].join() }));
+      const service = readServiceRecord(getScanState(runtime, scope.mounts.service), name);
+      const links = service === undefined ? [] : listServiceLinks(runtime, scope.id, service);
+      return listRefusingBlocks(getStore(runtime), links).map(({ key }) => ({ key, id: [key, scope.id, name].join() }));
     });
     return found.flat();
   }

@@ -7,13 +7,13 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { type EventPosition, formatEventPosition } from '../../apply/event-history.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
-import type { Authorizer } from '../../request/host-interfaces.ts';
+import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../request/node-route.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 interface SubscribeContext {
-  readonly host: Authorizer;
+  readonly runtime: Authorizer;
   readonly pendingWrites: PendingWrites;
   readonly subscriptions: Subscriptions;
 }
@@ -89,7 +89,7 @@ function getLatestPosition({ pendingWrites }: SubscribeContext): EventPosition {
 function parseResumePosition(node: SubscribeContext, text: string): EventPosition {
   const after = parseEventPosition(text);
   if (after === undefined) throw fieldError('after', 'must be the id of an event, such as 1204-1');
-  const { rollback } = node.host;
+  const { rollback } = node.runtime;
   const getEpochId = (id: string): string | undefined => id.split('-')[2];
   if (getEpochId(text) !== getEpochId(formatEventPosition(after, rollback))) {
     const fork = formatEventPosition({ index: rollback.epochs.at(-1)?.firstIndex ?? 0, count: 0 }, rollback);

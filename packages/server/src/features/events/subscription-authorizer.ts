@@ -8,12 +8,12 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { authenticateRequest, resolvePermissions } from '../../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
-import type { Authorizer } from '../../request/host-interfaces.ts';
+import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
 import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../request/scope.ts';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import { getEventDataPath } from './published-event.ts';
-import type { UseObserver } from '../../request/uses/use-recorder.ts';
+import type { UseObserver } from '../../request/inventory/use-recorder.ts';
 import type { CanonicalRequestTarget } from '../../request/resolution.ts';
 
 export interface SubscriberPermissions {
@@ -28,15 +28,15 @@ interface Authorization extends SubscriberPermissions {
 
 /** Caches a subscriber's authorization, and re-evaluates it whenever the state that it depends on changes. */
 export class SubscriptionAuthorizer {
-  readonly #host: Authorizer & UseObserver;
+  readonly #runtime: Authorizer & UseObserver;
   readonly #request: MaybeScopedRequest;
   readonly #target: CanonicalRequestTarget;
   #cached: Authorization | undefined;
 
-  constructor(host: Authorizer & UseObserver, request: MaybeScopedRequest) {
-    this.#host = host;
+  constructor(runtime: Authorizer & UseObserver, request: MaybeScopedRequest) {
+    this.#runtime = runtime;
     this.#request = request;
-    this.#target = canonicalizeNodeRequestTarget(host, request);
+    this.#target = canonicalizeNodeRequestTarget(runtime, request);
   }
 
   /**
@@ -46,12 +46,12 @@ export class SubscriptionAuthorizer {
   authorize(nowMs: number): SubscriberPermissions {
     const now = TimeMs(nowMs);
     const cached = this.#cached;
-    const latest = TimeMs(now + this.#host.getRequestTime(now).clockStepMs);
+    const latest = TimeMs(now + this.#runtime.getRequestTime(now).clockStepMs);
     const isCurrent =
-      cached?.restoredIndex === this.#host.restoredIndex && this.#host.areExpectationsMet(cached.expects, latest);
+      cached?.restoredIndex === this.#runtime.restoredIndex && this.#runtime.areExpectationsMet(cached.expects, latest);
     if (cached !== undefined && isCurrent) return cached;
     const reads = new ReadSet();
-    const evaluated = this.#host.trackReads(reads, () => this.#evaluate(now));
+    const evaluated = this.#runtime.trackReads(reads, () => this.#evaluate(now));
     const authorization = { ...evaluated, expects: reads.take(evaluated.expects) };
     this.#cached = authorization;
     return authorization;
@@ -71,8 +71,8 @@ export class SubscriptionAuthorizer {
     const { path, fields } = this.#target;
     const given = { parameters: this.#request.data, fields, wrapSeconds: undefined };
     try {
-      requireAvailableScope(this.#host, origin);
-      const there = resolvePermissions(this.#host, token, origin)?.acl;
+      requireAvailableScope(this.#runtime, origin);
+      const there = resolvePermissions(this.#runtime, token, origin)?.acl;
       if (there?.allows(path, 'read', given) !== true) return false;
       return there.allowsEvent(getEventDataPath(event), event.type);
     } catch (error) {
@@ -85,7 +85,7 @@ export class SubscriptionAuthorizer {
 
   /** Records that the subscription is in use in `scope`, and the delivery of `event`, if any. */
   recordUse({ token }: SubscriberPermissions, scope: Scope, nowMs: number, event?: EventRecord): void {
-    const { uses } = this.#host;
+    const { uses } = this.#runtime;
     const use = { token, scope, nowMs, address: this.#request.remoteAddress };
     uses.record({ ...use, target: this.#target, capability: 'read' });
     if (event !== undefined)
@@ -93,16 +93,16 @@ export class SubscriptionAuthorizer {
   }
 
   #evaluate(now: TimeMs): Authorization {
-    const host = this.#host;
-    const { restoredIndex } = host;
+    const runtime = this.#runtime;
+    const { restoredIndex } = runtime;
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
     const { scope } = this;
-    for (const id of [...scope.ancestors, scope.id]) host.state(getNamespaceMounts(id).system).version(mountsKey);
-    requireAvailableScope(host, scope);
-    const caller = authenticateRequest(host, this.#request, scope, now);
+    for (const id of [...scope.ancestors, scope.id]) runtime.state(getNamespaceMounts(id).system).version(mountsKey);
+    requireAvailableScope(runtime, scope);
+    const caller = authenticateRequest(runtime, this.#request, scope, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
-    requireAllowedByPolicy(host, this.#request, {
+    requireAllowedByPolicy(runtime, this.#request, {
       acl,
       now,
       anyOf: ['read'],

@@ -5,7 +5,7 @@ import { untilAborted } from '@lockstep/contract/until-aborted';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, decodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../apply/facts.generated.ts';
-import type { Authorizer, LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { Authorizer, LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
 import {
   findEventBlockAfter,
@@ -27,7 +27,7 @@ import {
 import { getEventDataPath, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 import { type MaybeScopedRequest, type Scope, findScope, findTenantId, isWithin } from '../../request/scope.ts';
-import type { UseObserver } from '../../request/uses/use-recorder.ts';
+import type { UseObserver } from '../../request/inventory/use-recorder.ts';
 
 /** Selects the events that a subscriber receives. */
 export interface EventFilter {
@@ -43,7 +43,7 @@ interface SubscriptionFilter extends EventFilter {
 }
 
 export interface SubscriptionDependencies {
-  readonly host: Authorizer & LogWriter & UseObserver;
+  readonly runtime: Authorizer & LogWriter & UseObserver;
   readonly notifier: EventNotifier;
   readonly source: string;
   /** Throws if this node cannot currently read its state. */
@@ -75,20 +75,20 @@ export class Subscriptions {
     filter: SubscriptionFilter,
     { after, nowMs }: { after: EventPosition; nowMs: number },
   ): Subscription {
-    const { host } = this.#dependencies;
-    const authorizer = new SubscriptionAuthorizer(host, request);
-    const subscriber = identifySubscriber(host, authorizer.authorize(nowMs).token);
-    findEventBlockAfter(host.state(clusterMounts.event), after, host);
+    const { runtime } = this.#dependencies;
+    const authorizer = new SubscriptionAuthorizer(runtime, request);
+    const subscriber = identifySubscriber(runtime, authorizer.authorize(nowMs).token);
+    findEventBlockAfter(runtime.state(clusterMounts.event), after, runtime);
     this.#register(subscriber);
     const closing = new AbortController();
     const cursor = { position: after };
     // Read once, because the position is also needed after the node is sealed.
-    const { rollback } = host;
+    const { rollback } = runtime;
     return {
       events: this.#events({
         authorizer,
         filter,
-        logTimeMs: nowMs + host.time.offsetMs,
+        logTimeMs: nowMs + runtime.time.offsetMs,
         cursor,
         signal: closing.signal,
       }),
@@ -161,16 +161,16 @@ export class Subscriptions {
     logTimeMs: number,
     endMs: number,
   ): { readonly event: PublishedEvent; readonly position: EventPosition } | 'caught-up' | 'out-of-time' {
-    const { host, source } = this.#dependencies;
-    const nowMs = logTimeMs - host.time.offsetMs;
+    const { runtime, source } = this.#dependencies;
+    const nowMs = logTimeMs - runtime.time.offsetMs;
     const permissions = authorizer.authorize(nowMs);
     authorizer.recordUse(permissions, authorizer.scope, nowMs);
-    for (const block of iterateEventBlocksAfter(host.state(clusterMounts.event), cursor.position, host)) {
+    for (const block of iterateEventBlocksAfter(runtime.state(clusterMounts.event), cursor.position, runtime)) {
       const { index, events } = block;
       for (let at = index === cursor.position.index ? cursor.position.count : 0; at < events.length; at++) {
         const event = events[at];
         const position = { index, count: at + 1 };
-        const origin = event && findSelectedOrigin(host, authorizer.scope, filter, event);
+        const origin = event && findSelectedOrigin(runtime, authorizer.scope, filter, event);
         if (
           event &&
           origin &&
@@ -181,7 +181,7 @@ export class Subscriptions {
           const eventMs = block.timeMs - block.rewoundMs;
           if (eventMs > nowMs) authorizer.authorize(eventMs);
           authorizer.recordUse(permissions, origin, nowMs, event);
-          const context = { source, namespace: origin.path, rollback: host.rollback };
+          const context = { source, namespace: origin.path, rollback: runtime.rollback };
           return { event: toPublishedEvent(event, block, at + 1, context), position };
         }
         cursor.position = position;
@@ -196,11 +196,11 @@ export class Subscriptions {
    * node sees recent token revocations.
    */
   async #readClock(): Promise<number> {
-    const { host, requireState } = this.#dependencies;
+    const { runtime, requireState } = this.#dependencies;
     requireState();
     if (performance.now() - this.#clock.confirmedAtMs >= subscriberAuthCheckIntervalMs) {
-      const nowMs = await host.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
-      this.#clock = { logTimeMs: nowMs + host.time.offsetMs, confirmedAtMs: performance.now() };
+      const nowMs = await runtime.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
+      this.#clock = { logTimeMs: nowMs + runtime.time.offsetMs, confirmedAtMs: performance.now() };
     }
     return this.#clock.logTimeMs;
   }
@@ -223,9 +223,9 @@ interface Subscriber {
   readonly tenantId: NamespaceId;
 }
 
-function identifySubscriber(host: StateReader, token: Token): Subscriber {
-  const top = getTokenLineage(host.state(clusterMounts.token), token).at(-1) ?? token;
-  const tenantId = findTenantId(host, getTokenNamespace(token));
+function identifySubscriber(runtime: StateReader, token: Token): Subscriber {
+  const top = getTokenLineage(runtime.state(clusterMounts.token), token).at(-1) ?? token;
+  const tenantId = findTenantId(runtime, getTokenNamespace(token));
   // A token that an ancestor gave to a tenant must not use up the ancestor's share.
   const clientId = `${tenantId}/${top.entityId === '' ? top.id : top.entityId}`;
   return { tokenId: token.id, clientId, tenantId };
@@ -241,14 +241,14 @@ interface SubscriptionState {
 
 /** Returns the namespace of an event, if it is the subscription's own or a descendant that the filter selects. */
 function findSelectedOrigin(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   { namespaces }: SubscriptionFilter,
   event: EventRecord,
 ): Scope | undefined {
   const id = decodeNamespaceId(event.namespace);
   if (id === scope.id) return scope;
-  const origin = namespaces.length === 0 ? undefined : findScope(host, id);
+  const origin = namespaces.length === 0 ? undefined : findScope(runtime, id);
   if (origin === undefined || !isWithin(origin, scope.id)) return undefined;
   const relative = origin.path.slice(scope.path.length, -1);
   return namespaces.some((pattern) => matchesGlob(pattern, relative)) ? origin : undefined;

@@ -10,8 +10,8 @@ import type { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { type EncodedKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
-import type { ExternalSignRequest } from '../../request/host-features.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { ExternalSignRequest } from '../../request/runtime-features.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import type { Metrics } from '../../telemetry/metrics/metrics.ts';
 import { rsaBitsMin, signTimeoutMs } from './limits.ts';
@@ -44,20 +44,24 @@ const hashesByCurve: { readonly [curve: string]: string } = {
 
 /** Calls the HSMs and KMSs of external keys from this node. It exists only on the main thread. */
 export class ExternalSigner {
-  readonly #host: EngineRunner;
+  readonly #runtime: EngineRunner;
   readonly #options: ExternalSignerOptions;
   /** The keys whose last signature for a mount failed, so that an outage is logged once. */
   readonly #failingKeys = new Set<string>();
 
-  constructor(host: EngineRunner, options: ExternalSignerOptions) {
-    this.#host = host;
+  constructor(runtime: EngineRunner, options: ExternalSignerOptions) {
+    this.#runtime = runtime;
     this.#options = options;
   }
 
   /** Implements `ExternalKey.sign`. */
   async signForMount(request: ExternalSignRequest, signal: AbortSignal): Promise<Uint8Array> {
     const { namespace, mount, reference, publicKey, message, scheme } = request;
-    const { config, key } = requireGrantedKey(this.#host.state(getNamespaceMounts(namespace).system), reference, mount);
+    const { config, key } = requireGrantedKey(
+      this.#runtime.state(getNamespaceMounts(namespace).system),
+      reference,
+      mount,
+    );
     const use = { namespace, config, signal: AbortSignal.any([signal, AbortSignal.timeout(signTimeoutMs)]) };
     const [id, log] = [`${namespace}/${reference}`, this.#options.log.named('core')];
     try {
@@ -127,7 +131,7 @@ export class ExternalSigner {
     const view = { id, namespace, path: 'sys/', accessor: '', options: {} };
     // The call provides only the namespace's network and its permission to act as the node.
     const ttls = { defaultLeaseTtlSeconds: 0, maxLeaseTtlSeconds: 0 };
-    const call = this.#host.createInternalCall({ ...view, ...ttls }, TimeMs(0), signal);
+    const call = this.#runtime.createInternalCall({ ...view, ...ttls }, TimeMs(0), signal);
     const pkcs11 = { libraries: this.#options.pkcs11, paths: this.#options.config.pkcs11.libraries };
     try {
       signal.throwIfAborted();

@@ -6,9 +6,9 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { externalKeyConfigPrefix, readExternalKeyConfig } from '@lockstep/engine-system/external-keys';
 import type { ExternalKeyConfig, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { getTenantId } from '../../request/scope.ts';
-import { formatFailedNode } from '../cluster/member-queries.ts';
+import { formatFailedNode } from '../../background/member-queries.ts';
 import type { ConfigUse, ExternalSigner } from './external-signer.ts';
 import { checkQueryTimeoutMs, checkTimeoutMs, healthCacheMs } from './limits.ts';
 import { listConfigNames, listGrants } from './records.ts';
@@ -19,11 +19,11 @@ type Failures = readonly (readonly [reference: string, error: string])[];
 
 /** Returns the route that has every node sign with every key of the request's namespace. */
 export function createHealthRoute(
-  host: LogWriter,
+  runtime: LogWriter,
   signer: ExternalSigner,
   { consensus, memberQueries }: Members,
 ): Route<SystemFact> {
-  const check = createCachedCheck(host, signer);
+  const check = createCachedCheck(runtime, signer);
   const query = memberQueries.define(consensus, {
     topic: 'external-key-health',
     since: externalKeysFactVersion,
@@ -65,13 +65,13 @@ export function createHealthRoute(
 }
 
 /** Returns a function that checks the keys of a namespace on this node. Only a change to a config skips the cache. */
-function createCachedCheck(host: LogWriter, signer: ExternalSigner): (namespace: NamespaceId) => Promise<Failures> {
+function createCachedCheck(runtime: LogWriter, signer: ExternalSigner): (namespace: NamespaceId) => Promise<Failures> {
   const recent = new Map<string, { expiresMs: number; readonly failures: Promise<Failures> }>();
   return async (namespace) => {
     const signal = AbortSignal.timeout(checkTimeoutMs);
-    await host.confirmRead(performance.now() + checkTimeoutMs);
+    await runtime.confirmRead(performance.now() + checkTimeoutMs);
     for (const [id, { expiresMs }] of recent) if (expiresMs < performance.now()) recent.delete(id);
-    const state = host.state(getNamespaceMounts(namespace).system);
+    const state = runtime.state(getNamespaceMounts(namespace).system);
     const results = (await listConfigs(state)).map((config) => {
       const id = `${namespace} ${config.name} ${state.version(externalKeyConfigPrefix + config.name)}`;
       const entry = recent.get(id) ?? {

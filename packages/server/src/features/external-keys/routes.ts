@@ -1,7 +1,7 @@
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { createConfigRoutes, createRegionRoutes } from './config-routes.ts';
 import type { ExternalSigner } from './external-signer.ts';
 import { createHealthRoute } from './health-route.ts';
@@ -9,7 +9,7 @@ import { createKeyRoutes, grantRoutes } from './key-routes.ts';
 import { defineWriteVerifier, type Members } from './verify-write.ts';
 
 /** Returns the routes of `sys/external-keys`, which follow those of OpenBao 2.7. */
-export function createExternalKeyRoutes(host: LogWriter, signer: ExternalSigner, members: Members): Engine {
+export function createExternalKeyRoutes(runtime: LogWriter, signer: ExternalSigner, members: Members): Engine {
   const verifier = defineWriteVerifier(signer, members);
   const configs = 'configs/*|regions/*';
   return defineEngine<SystemFact>({
@@ -35,7 +35,7 @@ export function createExternalKeyRoutes(host: LogWriter, signer: ExternalSigner,
       ...createRegionRoutes(verifier),
       ...createKeyRoutes(verifier),
       ...grantRoutes,
-      createHealthRoute(host, signer, members),
+      createHealthRoute(runtime, signer, members),
     ],
     apply: () => {
       throw new Error('invariant broken: the system engine applies the facts of external keys');

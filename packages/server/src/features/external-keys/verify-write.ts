@@ -5,7 +5,7 @@ import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Consensus } from '@lockstep/core/port';
 import { type ExternalKeyConfig, externalKeyConfigCodec } from '@lockstep/engine-system/facts.generated';
 import { getTenantId } from '../../request/scope.ts';
-import type { MemberQueries } from '../cluster/member-queries.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
 import { type ExternalSigner, findConnection } from './external-signer.ts';
 import { checkQueryTimeoutMs, checkTimeoutMs } from './limits.ts';
 

@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { findValidToken } from '../../request/authenticate.ts';
-import type { TokenVerifier } from '../../request/host-interfaces.ts';
+import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getStore } from '../containment/store.ts';
 import { contactResolutionMs, reportedErrorsMax, reportRate, servicesPerReportMax } from './limits.ts';
 
@@ -25,8 +25,8 @@ export const reportFields = refuseNulls({
 });
 
 /** Returns the host that has logged in for the request's token. The token of one of its services does not count. */
-export function requireCallingHost(host: TokenVerifier, call: Call): StoredHost {
-  const token = call.presentedToken && findValidToken(host, call.presentedToken, call.now, getStore(host));
+export function requireCallingHost(runtime: TokenVerifier, call: Call): StoredHost {
+  const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now, getStore(runtime));
   const name = token?.meta.find(({ key }) => key === 'host')?.value ?? '';
   const stored = name === '' ? undefined : readHost(call.state, name);
   const secretId = stored?.links.at(-1)?.principal;

@@ -15,7 +15,7 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import type { Membership } from '@lockstep/core/raft/types';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { appRoleMount, getHostGroupRoleName } from '@lockstep/service/names';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { requireRoomForWrapping } from '../../request/namespace-quotas.ts';
 import { getCallScope, getTenantId } from '../../request/scope.ts';
 import { buildWrappingToken } from '../../request/wrapping/wrapping-token.ts';
@@ -31,24 +31,31 @@ export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
 }
 
 /** Creates a host with its entity and secret ID, and wraps the secret ID. It replaces an invitation that is still pending. */
-export async function inviteHost(host: Host, call: Call, options: InviteOptions): Promise<Decision<IdentityFact>> {
+export async function inviteHost(
+  runtime: Runtime,
+  call: Call,
+  options: InviteOptions,
+): Promise<Decision<IdentityFact>> {
   const { group, name, requests } = options;
   const scope = getCallScope(call);
-  const replaced = buildReplacement(host, call, options);
-  requireRoomForWrapping(host, scope);
-  if (countRoom(host, 'retirements', getTenantId(scope)) === 0)
+  const replaced = buildReplacement(runtime, call, options);
+  requireRoomForWrapping(runtime, scope);
+  if (countRoom(runtime, 'retirements', getTenantId(scope)) === 0)
     throw new LockstepError('rate-limited', 'too many hosts were removed in the last 32 days; invite this one later');
   await requests.ensure();
-  const mount = findMountByPath(host.state(scope.mounts.system), appRoleMount)?.view;
+  const mount = findMountByPath(runtime.state(scope.mounts.system), appRoleMount)?.view;
   assert(mount !== undefined, 'a host group has an AppRole mount');
   const aliasName = formatMetadataAlias(getHostGroupRoleName(group), name);
-  requireUncontained(host, name, [deriveLoginPrincipal(mount, aliasName), deriveLoginPathPrincipal(mount, aliasName)]);
+  requireUncontained(runtime, name, [
+    deriveLoginPrincipal(mount, aliasName),
+    deriveLoginPathPrincipal(mount, aliasName),
+  ]);
   const entry = { name, group, aliasName, entityId: generateUuid(call.random), mountAccessor: mount.accessor };
   const identityFacts = buildIdentity(call, replaced.facts, entry);
   const { credentials, secretId, facts } = await issueSecretId(mount, options);
   const terms = { path: `sys/hosts/groups/${group}/invite`, ttlSeconds: invitationTtlSeconds, isPublic: false };
   const wrapping = buildWrappingToken(
-    host,
+    runtime,
     { call, scope, caller: call.caller, token: undefined },
     { data: credentials },
     terms,
@@ -98,11 +105,15 @@ async function issueSecretId(
   };
 }
 
-function buildReplacement(host: Host, call: Call, { group, name }: InviteOptions): ReturnType<typeof buildRemoval> {
+function buildReplacement(
+  runtime: Runtime,
+  call: Call,
+  { group, name }: InviteOptions,
+): ReturnType<typeof buildRemoval> {
   const before = readHost(call.state, name);
   if (before === undefined) return { facts: [], parentFacts: [] };
-  requireUncontained(host, name, listHostPrincipals(host, getCallScope(call), before));
-  if (before.expiresMs > 0 && before.group === group) return buildRemoval(host, call, before);
+  requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), before));
+  if (before.expiresMs > 0 && before.group === group) return buildRemoval(runtime, call, before);
   throw new LockstepError(
     'failed-precondition',
     `host "${name}" already belongs to the group "${before.group}"; choose another name, or first run lockstep host remove ${name}`,

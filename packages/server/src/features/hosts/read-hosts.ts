@@ -17,9 +17,9 @@ import { derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { EnrolledHost, HostList, HostReport } from '@lockstep/contract/service-reports';
 import { findMountById } from '@lockstep/engine-system/mount-table';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
-import { getScanState } from '../access/credentials.ts';
+import { getScanState } from '../inventory/credentials.ts';
 import { getStore } from '../containment/store.ts';
 import { hostSilenceMs } from './limits.ts';
 
@@ -28,33 +28,33 @@ type ScopedCall = Pick<Call, 'namespace' | 'now'>;
 
 /** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
 export async function* scanGroupHosts(
-  host: Reader,
+  runtime: Reader,
   call: ScopedCall,
   group: string,
   after = '',
 ): AsyncGenerator<EnrolledHost> {
   const scope = getCallScope(call);
-  const state = getScanState(host, scope.mounts.identity);
+  const state = getScanState(runtime, scope.mounts.identity);
   const prefix = group === '' ? hostPrefix : groupHostsPrefix(group);
   for await (const key of scanKeys(state, prefix, `${prefix}${after}\0`)) {
     const stored = readHost(state, key.slice(prefix.length));
-    if (stored !== undefined) yield formatHost(host, scope, stored, call.now);
+    if (stored !== undefined) yield formatHost(runtime, scope, stored, call.now);
   }
 }
 
 export async function listHosts(
-  host: Reader,
+  runtime: Reader,
   call: ScopedCall,
   { name, group, after, limit }: Record<'name' | 'group' | 'after', string> & { readonly limit: number },
 ): Promise<HostList> {
   if (name !== '') {
     const scope = getCallScope(call);
-    const stored = readHost(getScanState(host, scope.mounts.identity), name);
+    const stored = readHost(getScanState(runtime, scope.mounts.identity), name);
     const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group);
-    return { hosts: isSelected ? [formatHost(host, scope, stored, call.now)] : [], next: '' };
+    return { hosts: isSelected ? [formatHost(runtime, scope, stored, call.now)] : [], next: '' };
   }
   const hosts: EnrolledHost[] = [];
-  for await (const one of scanGroupHosts(host, call, group, after)) {
+  for await (const one of scanGroupHosts(runtime, call, group, after)) {
     if (hosts.length === limit) return { hosts, next: hosts.at(-1)?.name ?? '' };
     hosts.push(one);
   }
@@ -62,22 +62,22 @@ export async function listHosts(
 }
 
 /** Returns the principals that a containment of the host itself blocks. */
-export function listHostPrincipals(host: Reader, scope: Scope, stored: StoredHost): readonly string[] {
+export function listHostPrincipals(runtime: Reader, scope: Scope, stored: StoredHost): readonly string[] {
   return [
-    derivePrincipal(scope.id, 'entity', findHostEntityId(getScanState(host, scope.mounts.identity), stored)),
+    derivePrincipal(scope.id, 'entity', findHostEntityId(getScanState(runtime, scope.mounts.identity), stored)),
     deriveLoginPrincipal({ namespace: scope.id, accessor: stored.mountAccessor }, stored.aliasName),
   ];
 }
 
-function formatHost(host: Reader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
-  const json = readHostReportJson(getScanState(host, scope.mounts.identity), stored.name);
+function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
+  const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), stored.name);
   const report: HostReport = json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
-  const state = readHostState(host, scope, stored);
+  const state = readHostState(runtime, scope, stored);
   const isSilent = nowMs - stored.contactMs >= hostSilenceMs;
   return {
     name: stored.name,
     group: stored.group,
-    entity_id: findHostEntityId(getScanState(host, scope.mounts.identity), stored),
+    entity_id: findHostEntityId(getScanState(runtime, scope.mounts.identity), stored),
     state: state === 'enrolled' && isSilent ? 'silent' : state,
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
     agent_version: report.agent_version,
@@ -85,23 +85,23 @@ function formatHost(host: Reader, scope: Scope, stored: StoredHost, nowMs: numbe
   };
 }
 
-function readHostState(host: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
+function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
   const listBlocks = (principal: string) =>
-    readBlocks(getStore(host), principal).filter((block) => block.releasedMs === 0 && !isRetirement(block));
+    readBlocks(getStore(runtime), principal).filter((block) => block.releasedMs === 0 && !isRetirement(block));
   if (
-    listHostPrincipals(host, scope, stored).some((principal) => listBlocks(principal).length > 0) ||
+    listHostPrincipals(runtime, scope, stored).some((principal) => listBlocks(principal).length > 0) ||
     stored.links.some((link) => listBlocks(link.principal).some((block) => refusesLink(block, link)))
   )
     return 'contained';
-  if (!hasSecretId(host, scope, stored)) return 'revoked';
-  const identities = getScanState(host, scope.mounts.identity);
+  if (!hasSecretId(runtime, scope, stored)) return 'revoked';
+  const identities = getScanState(runtime, scope.mounts.identity);
   if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }
 
-function hasSecretId(host: Reader, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {
+function hasSecretId(runtime: Reader, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {
   return (
-    findMountById(getRoutingState(host, scope.mounts), mount) !== undefined &&
-    getScanState(host, MountId(mount)).get(accessorIndexKey(roleUid, secretIdAccessor)) !== undefined
+    findMountById(getRoutingState(runtime, scope.mounts), mount) !== undefined &&
+    getScanState(runtime, MountId(mount)).get(accessorIndexKey(roleUid, secretIdAccessor)) !== undefined
   );
 }

@@ -14,7 +14,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { findMountById, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { listHostPrincipals } from './read-hosts.ts';
@@ -25,7 +25,7 @@ interface Removal {
 }
 
 export async function removeHost(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   { group, name }: Pick<StoredHost, 'group' | 'name'>,
   openGroup: OpenGroup,
@@ -33,26 +33,31 @@ export async function removeHost(
   const stored = readHost(call.state, name);
   if (stored?.group !== group)
     throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
-  requireUncontained(host, name, listHostPrincipals(host, getCallScope(call), stored));
+  requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), stored));
   const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
-  return { ...(await leaveGroup(host, call, stored, openGroup)), reply: { data } };
+  return { ...(await leaveGroup(runtime, call, stored, openGroup)), reply: { data } };
 }
 
 /** Removes a host that has not reported before its invitation ended. Whoever has used the token loses the secret ID. */
 export async function expireInvitation(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   name: string,
   openGroup: OpenGroup,
 ): Promise<Removal> {
   const stored = readHost(call.state, name);
   if (stored === undefined || stored.expiresMs === 0) return { facts: [], parentFacts: [] };
-  return await leaveGroup(host, call, stored, openGroup);
+  return await leaveGroup(runtime, call, stored, openGroup);
 }
 
 /** Like {@link buildRemoval}, and releases the group with its last host. */
-async function leaveGroup(host: StateReader, call: Call, stored: StoredHost, openGroup: OpenGroup): Promise<Removal> {
-  const { facts, parentFacts } = buildRemoval(host, call, stored);
+async function leaveGroup(
+  runtime: StateReader,
+  call: Call,
+  stored: StoredHost,
+  openGroup: OpenGroup,
+): Promise<Removal> {
+  const { facts, parentFacts } = buildRemoval(runtime, call, stored);
   const untracked = ignoreConflicts(call.state, 'the hosts of a large group are removed concurrently');
   // The second read is tracked, so that a concurrent invitation keeps its role.
   if (countGroupHosts(untracked, stored.group) > 1 || countGroupHosts(call.state, stored.group) > 1)
@@ -63,8 +68,8 @@ async function leaveGroup(host: StateReader, call: Call, stored: StoredHost, ope
 }
 
 /** The entry of a contained host stays until the release. Otherwise its name could return in another group. */
-export function requireUncontained(host: StateReader, name: string, principals: readonly string[]): void {
-  const blocks = principals.flatMap((principal) => readBlocks(host.state(clusterMounts.token), principal));
+export function requireUncontained(runtime: StateReader, name: string, principals: readonly string[]): void {
+  const blocks = principals.flatMap((principal) => readBlocks(runtime.state(clusterMounts.token), principal));
   const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
   if (id !== undefined)
     throw new LockstepError(
@@ -74,7 +79,7 @@ export function requireUncontained(host: StateReader, name: string, principals: 
 }
 
 /** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */
-export function buildRemoval(host: StateReader, call: Call, stored: StoredHost): Removal {
+export function buildRemoval(runtime: StateReader, call: Call, stored: StoredHost): Removal {
   const { factVersion } = call;
   const retiredMs = getLogTimeMs(call);
   const retirement = tokenFacts.encode({
@@ -82,13 +87,13 @@ export function buildRemoval(host: StateReader, call: Call, stored: StoredHost):
     principal: stored.links.at(-1)?.principal ?? '',
     tenant: getTenantId(call.namespace),
     retiredMs,
-    expiresMs: retiredMs + 1_000 * findUnstoredTtlSecondsMax(host, call),
+    expiresMs: retiredMs + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
   });
   return {
     facts: [{ type: 'hostRemoved', name: stored.name }, ...buildIdentityRemoval(call, stored)],
     parentFacts: [
       { mount: clusterMounts.token, factVersion, fact: retirement },
-      ...buildSecretIdDeletion(host, call, stored),
+      ...buildSecretIdDeletion(runtime, call, stored),
     ],
   };
 }
@@ -104,11 +109,11 @@ function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly Ide
   ];
 }
 
-function buildSecretIdDeletion(host: StateReader, call: Call, stored: StoredHost): readonly ParentFact[] {
+function buildSecretIdDeletion(runtime: StateReader, call: Call, stored: StoredHost): readonly ParentFact[] {
   const { roleUid: uid, secretIdAccessor } = stored;
   const mount = MountId(stored.mount);
-  if (findMountById(getRoutingState(host, getCallScope(call).mounts), mount) === undefined) return [];
-  const hash = host.state(mount).get(accessorIndexKey(uid, secretIdAccessor));
+  if (findMountById(getRoutingState(runtime, getCallScope(call).mounts), mount) === undefined) return [];
+  const hash = runtime.state(mount).get(accessorIndexKey(uid, secretIdAccessor));
   if (hash === undefined) return [];
   const hashes = [Buffer.from(hash).toString()];
   const fact = appRoleFacts.encode({ type: 'secretIdsDeleted', uid, hashes, hasMore: false });
@@ -116,8 +121,8 @@ function buildSecretIdDeletion(host: StateReader, call: Call, stored: StoredHost
 }
 
 /** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
-function findUnstoredTtlSecondsMax(host: StateReader, call: Call): number {
-  return readMountTable(getRoutingState(host, getCallScope(call).mounts))
+function findUnstoredTtlSecondsMax(runtime: StateReader, call: Call): number {
+  return readMountTable(getRoutingState(runtime, getCallScope(call).mounts))
     .mounts.filter((mount) => mount.kind === 'spiffe' || getMountClass(mount) === 'auth')
     .reduce((max, { maxLeaseTtlSeconds }) => Math.max(max, maxLeaseTtlSeconds), systemLeaseTtlSeconds);
 }

@@ -9,7 +9,7 @@ import type { HostIdentity } from '@lockstep/contract/service-reports';
 import type { Consensus } from '@lockstep/core/port';
 import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';
@@ -44,7 +44,7 @@ const listFields = {
 };
 
 /** Returns the routes. They use the identity store's state. */
-export function createHostRoutes(host: Host, deps: HostRouteDependencies): Engine {
+export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies): Engine {
   return defineEngine<IdentityFact>({
     kind: 'hosts',
     description: 'enrolled hosts',
@@ -57,7 +57,7 @@ export function createHostRoutes(host: Host, deps: HostRouteDependencies): Engin
         path: 'hosts',
         summary: 'List hosts, with their last reports',
         fields: listFields,
-        handle: async (call, fields) => ({ reply: { data: await listHosts(host, call, fields) } }),
+        handle: async (call, fields) => ({ reply: { data: await listHosts(runtime, call, fields) } }),
       }),
       route({
         operation: 'write',
@@ -68,7 +68,7 @@ export function createHostRoutes(host: Host, deps: HostRouteDependencies): Engin
           requireFactVersion(call, serviceFactVersion, 'inviting a host');
           const [group, name] = [requireName('group', fields.group), requireHostName(fields.name)];
           const { membership } = deps.consensus.status();
-          return await inviteHost(host, call, { group, name, membership, requests: deps.openGroup(call, group) });
+          return await inviteHost(runtime, call, { group, name, membership, requests: deps.openGroup(call, group) });
         },
       }),
       route({
@@ -79,9 +79,9 @@ export function createHostRoutes(host: Host, deps: HostRouteDependencies): Engin
         isPriority: true,
         allowedWhenDiskFull: true,
         lockExemption: 'revocation',
-        handle: (call, fields) => removeHost(host, call, fields, deps.openGroup),
+        handle: (call, fields) => removeHost(runtime, call, fields, deps.openGroup),
       }),
-      ...createSelfRoutes(host, deps),
+      ...createSelfRoutes(runtime, deps),
     ],
     apply: () => {
       throw new Error('hosts are applied by the identity engine');
@@ -89,7 +89,7 @@ export function createHostRoutes(host: Host, deps: HostRouteDependencies): Engin
   });
 }
 
-function createSelfRoutes(host: Host, deps: HostRouteDependencies): readonly Route<IdentityFact>[] {
+function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readonly Route<IdentityFact>[] {
   const describe = (call: Call, { name, group }: StoredHost): HostIdentity => ({
     name,
     group,
@@ -101,20 +101,20 @@ function createSelfRoutes(host: Host, deps: HostRouteDependencies): readonly Rou
       path: 'hosts/self',
       summary: "Read the calling host's group, and how its services log in",
       fields: {},
-      handle: (call) => ({ reply: { data: describe(call, requireCallingHost(host, call)) } }),
+      handle: (call) => ({ reply: { data: describe(call, requireCallingHost(runtime, call)) } }),
     }),
     route({
       operation: 'write',
       path: 'hosts/self',
       summary: "Report the calling host's agent version and services. The first report completes the enrollment",
       fields: reportFields,
-      handle: (call, report) => storeReport(call, requireCallingHost(host, call), report),
+      handle: (call, report) => storeReport(call, requireCallingHost(runtime, call), report),
     }),
   ];
 }
 
 /** Adds the expiry of invitations to the identity engine, because only one engine can run a mount's timers. */
-export function withInvitationTimers(host: Host, identity: Engine, openGroup: OpenGroup): Engine {
+export function withInvitationTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
   const { due } = identity;
   assert(due !== undefined, 'the identity engine has timers');
   return {
@@ -122,7 +122,7 @@ export function withInvitationTimers(host: Host, identity: Engine, openGroup: Op
     timers: [{ prefix: hostPrefix, class: 'exempt' }, ...(identity.timers ?? [])],
     due: async (call, key) => {
       if (!key.startsWith(hostPrefix)) return await due(call, key);
-      const { facts, parentFacts } = await expireInvitation(host, call, key.slice(hostPrefix.length), openGroup);
+      const { facts, parentFacts } = await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup);
       return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };
     },
   };

@@ -7,7 +7,7 @@ import type { LoginAttempt, LoginGuard } from '@lockstep/pkcs11/login-guard';
 import { Pkcs11Error } from '@lockstep/pkcs11/protocol';
 import { z } from 'zod';
 import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
-import { callReachableMember } from '../cluster/member-queries.ts';
+import { callReachableMember } from '../../background/member-queries.ts';
 import {
   announcementsMax,
   fingerprintsMax,

@@ -12,7 +12,7 @@ import { booleanField, durationField, integerField, textField } from '@lockstep/
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
 import { allowInNamespaces, createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
-import type { EngineRunner, StateReader } from '../../request/host-interfaces.ts';
+import type { EngineRunner, StateReader } from '../../request/runtime-interfaces.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
 import { listLeases, describeLease } from './read-routes.ts';
@@ -36,7 +36,7 @@ type PrefixRevocationHook = (
  * Returns the `sys/leases` routes and their legacy aliases. They are part of the server because they call the engine
  * that issued each lease.
  */
-export function leaseRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationHook): Engine {
+export function leaseRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocationHook): Engine {
   return defineEngine<LeaseFact>({
     kind: 'lease',
     description: 'lease lookup, renewal and revocation',
@@ -44,12 +44,12 @@ export function leaseRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocatio
     standby: { ordinaryWrites: ['leases/lookup', 'leases/renew', 'leases/tidy', 'leases/resume', 'locked-users/*'] },
     routes: [
       ...allowInNamespaces([
-        ...lookupRoutes(host),
-        ...renewalRoutes(host),
-        ...revocationRoutes(host, onPrefixRevoked),
-        ...lockedUserRoutes(host),
+        ...lookupRoutes(runtime),
+        ...renewalRoutes(runtime),
+        ...revocationRoutes(runtime, onPrefixRevoked),
+        ...lockedUserRoutes(runtime),
       ]),
-      ...leaseMaintenanceRoutes(host),
+      ...leaseMaintenanceRoutes(runtime),
     ],
     apply: () => {
       throw new Error('leases are applied by their engine, not by its routes');
@@ -57,7 +57,7 @@ export function leaseRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocatio
   });
 }
 
-function lookupRoutes(host: StateReader): readonly Route<LeaseFact>[] {
+function lookupRoutes(runtime: StateReader): readonly Route<LeaseFact>[] {
   return [
     route({
       operation: 'write',
@@ -66,7 +66,7 @@ function lookupRoutes(host: StateReader): readonly Route<LeaseFact>[] {
       lockExemption: 'revocation',
       fields: { lease_id: id },
       findSubject: (fields) => ({ kind: 'lease', id: fields.lease_id }),
-      handle: (call, fields) => ({ reply: { data: describeLease(host, call, fields.lease_id) } }),
+      handle: (call, fields) => ({ reply: { data: describeLease(runtime, call, fields.lease_id) } }),
     }),
     ...withAliases(
       route({
@@ -85,14 +85,14 @@ function lookupRoutes(host: StateReader): readonly Route<LeaseFact>[] {
             max: leasesPerListOrRevokeBatchMax,
           }),
         },
-        handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(host, call, fields) } } }),
+        handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(runtime, call, fields) } } }),
       }),
       'leases/lookup/:prefix*',
     ),
   ];
 }
 
-function renewalRoutes(host: EngineRunner): readonly Route<LeaseFact>[] {
+function renewalRoutes(runtime: EngineRunner): readonly Route<LeaseFact>[] {
   return withAliases(
     route({
       operation: 'write',
@@ -102,7 +102,8 @@ function renewalRoutes(host: EngineRunner): readonly Route<LeaseFact>[] {
       summary: 'Renew a lease',
       fields: { lease_id: id, url_lease_id: urlId, increment },
       findSubject: (fields) => ({ kind: 'lease', id: fields.url_lease_id || fields.lease_id }),
-      handle: (call, fields) => renewLease(host, { call, id: getLeaseId(fields), incrementSeconds: fields.increment }),
+      handle: (call, fields) =>
+        renewLease(runtime, { call, id: getLeaseId(fields), incrementSeconds: fields.increment }),
     }),
     'leases/renew/:url_lease_id*',
     'renew',
@@ -110,7 +111,7 @@ function renewalRoutes(host: EngineRunner): readonly Route<LeaseFact>[] {
   );
 }
 
-function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
+function revocationRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
   const singleRoutes = withAliases(
     route({
       operation: 'write',
@@ -123,7 +124,7 @@ function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationH
       findSubject: (fields) => ({ kind: 'lease', id: fields.url_lease_id || fields.lease_id }),
       handle: (_call, fields) => {
         const id = getLeaseId(fields);
-        return asEffect((call) => revokeLease(host, { call, id, isSync: fields.sync }));
+        return asEffect((call) => revokeLease(runtime, { call, id, isSync: fields.sync }));
       },
     }),
     'leases/revoke/:url_lease_id*',
@@ -156,7 +157,7 @@ function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationH
         handle: (_call, fields) =>
           asEffect(async (call) => {
             const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
-            const reply = await revokeLeasesByPrefix(host, revocation);
+            const reply = await revokeLeasesByPrefix(runtime, revocation);
             await onPrefixRevoked(revocation);
             return reply;
           }),

@@ -7,13 +7,13 @@ import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { findEngine } from '../../apply/mount-engines.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
 /** Returns the routes that list and unlock users who are locked out of password logins. */
-export function lockedUserRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
+export function lockedUserRoutes(runtime: LogWriter): readonly Route<LeaseFact>[] {
   const accessor = textField({ description: 'Accessor of the mount', default: '' });
   return [
     route({
@@ -21,7 +21,7 @@ export function lockedUserRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
       path: 'locked-users',
       summary: 'List locked-out users',
       fields: { mount_accessor: accessor },
-      handle: async (call, fields) => ({ reply: { data: await listLocked(host, call, fields.mount_accessor) } }),
+      handle: async (call, fields) => ({ reply: { data: await listLocked(runtime, call, fields.mount_accessor) } }),
     }),
     route({
       operation: 'write',
@@ -32,25 +32,25 @@ export function lockedUserRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
         alias_identifier: caseInsensitiveField(textField({ description: 'Login name of the user', required: true })),
       },
       handle: async (call, fields) => {
-        await unlock(host, call, fields.mount_accessor, fields.alias_identifier);
+        await unlock(runtime, call, fields.mount_accessor, fields.alias_identifier);
         return { reply: {} };
       },
     }),
   ];
 }
 
-function mountsWithLockout(host: StateReader, call: Call, accessor: string): readonly MountEntry[] {
-  const system = host.state(getCallScope(call).mounts.system);
+function mountsWithLockout(runtime: StateReader, call: Call, accessor: string): readonly MountEntry[] {
+  const system = runtime.state(getCallScope(call).mounts.system);
   return readMountTable(system)
     .mounts.filter((mount) => accessor === '' || mount.accessor === accessor)
     .flatMap(({ id }) => findMountById(system, id) ?? [])
     .filter((mount) => findEngine(mount)?.buildUnlockFact !== undefined);
 }
 
-async function listLocked(host: StateReader, call: Call, accessor: string): Promise<JsonObject> {
+async function listLocked(runtime: StateReader, call: Call, accessor: string): Promise<JsonObject> {
   const locked = [];
-  for (const { view: mount } of mountsWithLockout(host, call, accessor)) {
-    const names = await listLockedUsers({ mount, now: call.now, state: host.state(mount.id) });
+  for (const { view: mount } of mountsWithLockout(runtime, call, accessor)) {
+    const names = await listLockedUsers({ mount, now: call.now, state: runtime.state(mount.id) });
     if (names.length > 0)
       locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
   }
@@ -65,11 +65,11 @@ async function listLocked(host: StateReader, call: Call, accessor: string): Prom
 }
 
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
-async function unlock(host: LogWriter, call: Call, accessor: string, name: string): Promise<void> {
-  const { factVersion } = host;
-  const facts = mountsWithLockout(host, call, accessor).flatMap((mount) => {
+async function unlock(runtime: LogWriter, call: Call, accessor: string, name: string): Promise<void> {
+  const { factVersion } = runtime;
+  const facts = mountsWithLockout(runtime, call, accessor).flatMap((mount) => {
     const fact = findEngine(mount)?.buildUnlockFact?.(name);
     return fact === undefined ? [] : [{ mount: mount.view.id, factVersion, fact }];
   });
-  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+  await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }

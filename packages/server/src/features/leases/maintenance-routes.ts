@@ -11,14 +11,14 @@ import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
 import { failingMountsPerListMax, leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type Scope, findScope, getCallScope } from '../../request/scope.ts';
 
 const route = createBuiltInRouteFactory<LeaseFact>();
 
 /** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
-export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
+export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<LeaseFact>[] {
   const type = textField({
     description: 'Set to irrevocable to include only leases whose revocation failed',
     default: '',
@@ -28,7 +28,7 @@ export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFac
     default: false,
   });
   const list = (call: Call, includesDescendants: boolean): ReturnType<typeof listIrrevocableLeases> =>
-    listIrrevocableLeases(host, getCallScope(call), { includesDescendants });
+    listIrrevocableLeases(runtime, getCallScope(call), { includesDescendants });
   return [
     route({
       operation: 'read',
@@ -42,7 +42,7 @@ export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFac
         reply: {
           data: {
             ...(await list(call, fields.include_child_namespaces)),
-            ...(host.areExternalCallsAllowed() ? {} : { paused: true }),
+            ...(runtime.areExternalCallsAllowed() ? {} : { paused: true }),
           },
         },
       }),
@@ -60,12 +60,12 @@ export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFac
         const count =
           fields.type === 'irrevocable'
             ? (await list(call, fields.include_child_namespaces)).lease_count
-            : countLeases(host.state(getCallScope(call).mounts.lease));
+            : countLeases(runtime.state(getCallScope(call).mounts.lease));
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
     }),
     tidyRoute,
-    resumeRoute(host),
+    resumeRoute(runtime),
   ];
 }
 
@@ -83,7 +83,7 @@ const tidyRoute = route({
   }),
 });
 
-function resumeRoute(host: LogWriter): Route<LeaseFact> {
+function resumeRoute(runtime: LogWriter): Route<LeaseFact> {
   return route({
     operation: 'write',
     path: 'leases/resume',
@@ -91,7 +91,7 @@ function resumeRoute(host: LogWriter): Route<LeaseFact> {
     needsSudo: true,
     fields: refuseNulls({ dry_run: booleanField({ description: 'Only show what would happen', default: false }) }),
     handle: async (call, fields) => {
-      const due = await listDueJobs(host.state(internalMountId), {
+      const due = await listDueJobs(runtime.state(internalMountId), {
         nowMs: call.now,
         from: '',
         limit: leasesPerListOrRevokeBatchMax,
@@ -99,12 +99,12 @@ function resumeRoute(host: LogWriter): Route<LeaseFact> {
       const leases = due
         .filter(({ mount }) => mount === getSiblingMounts(mount).lease)
         .map(({ key }) => key.slice(leasePrefix.length));
-      const isWaiting = !host.areExternalCallsAllowed();
+      const isWaiting = !runtime.areExternalCallsAllowed();
       if (isWaiting && !fields.dry_run) {
-        const { rollback, clusterId, factVersion } = host;
+        const { rollback, clusterId, factVersion } = runtime;
         const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
         const facts = [{ mount: internalMountId, factVersion, fact }];
-        await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+        await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
       }
       return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
     },
@@ -113,37 +113,37 @@ function resumeRoute(host: LogWriter): Route<LeaseFact> {
 
 /** Lists the leases whose revocation has failed. Those of descendants come last, and have a `namespace` path. */
 export async function listIrrevocableLeases(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   { includesDescendants = false }: { readonly includesDescendants?: boolean } = {},
 ): Promise<{ readonly lease_count: number; readonly leases: readonly JsonObject[] }> {
-  const leases = await listFailedRevocations(host, scope, leasesPerListOrRevokeBatchMax);
-  for await (const inner of includesDescendants ? findDescendantsWithFailedRevocations(host, scope) : []) {
+  const leases = await listFailedRevocations(runtime, scope, leasesPerListOrRevokeBatchMax);
+  for await (const inner of includesDescendants ? findDescendantsWithFailedRevocations(runtime, scope) : []) {
     const limit = leasesPerListOrRevokeBatchMax - leases.length;
     if (limit === 0) break;
-    const found = await listFailedRevocations(host, inner, limit);
+    const found = await listFailedRevocations(runtime, inner, limit);
     leases.push(...found.map((lease) => ({ ...lease, namespace: inner.path })));
   }
   return { lease_count: leases.length, leases };
 }
 
 /** Reads one key of each mount that has a failed job, so the cost does not depend on the number of namespaces. */
-async function* findDescendantsWithFailedRevocations(host: StateReader, scope: Scope): AsyncGenerator<Scope> {
+async function* findDescendantsWithFailedRevocations(runtime: StateReader, scope: Scope): AsyncGenerator<Scope> {
   const prefix = jobRetryStoragePrefix;
   let from = prefix;
   for (let visited = 0; visited < failingMountsPerListMax; visited++) {
-    const [key] = await host.state(internalMountId).keys({ prefix, from, limit: 1 });
+    const [key] = await runtime.state(internalMountId).keys({ prefix, from, limit: 1 });
     if (key === undefined) return;
     const mount = key.slice(prefix.length, key.indexOf('/', prefix.length));
-    const inner = findScope(host, getMountNamespace(mount));
+    const inner = findScope(runtime, getMountNamespace(mount));
     if (inner?.mounts.lease === mount && inner.ancestors.includes(scope.id)) yield inner;
     // "0" is the character after "/", so this skips the mount's other keys.
     from = `${prefix}${mount}0`;
   }
 }
 
-async function listFailedRevocations(host: StateReader, scope: Scope, limit: number): Promise<JsonObject[]> {
-  const state = host.state(internalMountId);
+async function listFailedRevocations(runtime: StateReader, scope: Scope, limit: number): Promise<JsonObject[]> {
+  const state = runtime.state(internalMountId);
   const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`, limit });
   return keys.flatMap((key) => {
     const stored = readTimedRecord(state, key, jobDeferredCodec.decode, ['atMs']);

@@ -5,7 +5,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireExpiryOutsideStep, requireTtlOutsideStep, type RequestTime } from '@lockstep/contract/clock-step';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findIssuingEngine } from '../../request/resolve-mount.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
@@ -21,17 +21,17 @@ interface Renewal {
  * Renews a credential in the external system, then decides the lease's new expiry. This order ensures that the lease
  * never outlives the credential. If recording fails, the credential is revoked at the old expiry.
  */
-export async function renewLease(host: EngineRunner, options: Renewal): Promise<BuiltInDecision<LeaseFact>> {
+export async function renewLease(runtime: EngineRunner, options: Renewal): Promise<BuiltInDecision<LeaseFact>> {
   const { call, incrementSeconds } = options;
   const { mounts } = getCallScope(call);
-  if (findTokenByLeaseId(host, options.id, call) !== undefined)
+  if (findTokenByLeaseId(runtime, options.id, call) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
-  const lease = requireLease(host, call, options.id);
+  const lease = requireLease(runtime, call, options.id);
   if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
-  const mount = findIssuingEngine(host, getRoutingState(host, mounts), lease.mount);
+  const mount = findIssuingEngine(runtime, getRoutingState(runtime, mounts), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
-  if (!areRequestedCallsAllowed(host)) throw createExternalCallsPausedError();
+  if (!areRequestedCallsAllowed(runtime)) throw createExternalCallsPausedError();
   // The engine may change an external system, so the known times are checked first.
   requireExpiryOutsideStep(call, lease.expiresMs);
   requireTtlOutsideStep(call, incrementSeconds);
@@ -41,7 +41,7 @@ export async function renewLease(host: EngineRunner, options: Renewal): Promise<
     expiresMs: lease.expiresMs,
     incrementSeconds,
   };
-  const decision = await mount.engine.renew(host.createInternalCall(mount.view, call.now, call.signal), renewal);
+  const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal), renewal);
   const { lease: grant } = decision;
   if (grant === undefined) throw new Error(`${mount.engine.kind} renews a lease without granting it`);
   const ttl = calculateTtl(mount.view, {
@@ -54,7 +54,7 @@ export async function renewLease(host: EngineRunner, options: Renewal): Promise<
   const expiresMs = lease.maxExpiresMs === 0 ? longestMs : Math.min(lease.maxExpiresMs, longestMs);
   if (ttl.seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
   requireExpiryOutsideStep(call, expiresMs);
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   return {
     facts: [{ type: 'leaseRenewed', id: lease.id, expiresMs, renewedMs: call.now, payload: grant.payload }],
     parentFacts: (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact })),

@@ -5,7 +5,7 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { disabledMountPurgeDelayMs } from '../../limits.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findIssuingEngine } from '../../request/resolve-mount.ts';
 
 /**
@@ -13,18 +13,18 @@ import { findIssuingEngine } from '../../request/resolve-mount.ts';
  * Throws if the external system does not confirm the revocation. The lease then remains for a retry.
  */
 export async function revokeCredential(
-  host: EngineRunner,
+  runtime: EngineRunner,
   options: { readonly lease: Lease; readonly now: TimeMs; readonly signal: AbortSignal },
 ): Promise<{ readonly facts: readonly FactRecord[]; readonly warnings: readonly string[] }> {
   const { lease, now, signal } = options;
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
   const ended: FactRecord = { mount: getSiblingMounts(lease.mount).lease, factVersion, fact };
-  const mount = findIssuingEngine(host, host.state(getSiblingMounts(lease.mount).system), lease.mount);
+  const mount = findIssuingEngine(runtime, runtime.state(getSiblingMounts(lease.mount).system), lease.mount);
   // An engine without `revoke` has no external state to clean up.
   if (mount?.engine.revoke === undefined) return { facts: [ended], warnings: [] };
   const credential = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };
-  const decision = await mount.engine.revoke(host.createInternalCall(mount.view, now, signal), credential);
+  const decision = await mount.engine.revoke(runtime.createInternalCall(mount.view, now, signal), credential);
   if (mount.leftMs !== undefined && now < mount.leftMs + disabledMountPurgeDelayMs)
     throw new LockstepError(
       'unavailable',

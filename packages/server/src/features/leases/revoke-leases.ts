@@ -6,7 +6,7 @@ import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-lea
 import { MountId } from '@lockstep/contract/ids';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
-import type { EngineRunner, LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { EngineRunner, LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../request/scope.ts';
@@ -17,26 +17,26 @@ import { recordInBatches } from '../../request/batches.ts';
  * the error is thrown only if `isSync` is set. As in Vault, an unknown lease is not an error.
  */
 export async function revokeLease(
-  host: EngineRunner,
+  runtime: EngineRunner,
   options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
-  const token = findAnyTokenByLeaseId(host, options.id, options.call);
+  const token = findAnyTokenByLeaseId(runtime, options.id, options.call);
   if (token !== undefined) {
-    await revokeTokens(host, [token.id]);
+    await revokeTokens(runtime, [token.id]);
     return {};
   }
   const mount = getCallScope(options.call).mounts.lease;
-  const lease = readLease(host.state(mount), options.id);
+  const lease = readLease(runtime.state(mount), options.id);
   if (lease === undefined) return {};
-  await record(host, mount, 'leaseRevocationsStarted', [lease.id]);
-  if (!areRequestedCallsAllowed(host)) {
+  await record(runtime, mount, 'leaseRevocationsStarted', [lease.id]);
+  if (!areRequestedCallsAllowed(runtime)) {
     if (options.isSync) throw createExternalCallsPausedError();
     return { warnings: [createExternalCallsPausedError().message] };
   }
   try {
     const { now, signal } = options.call;
-    const { facts, warnings } = await revokeCredential(host, { lease, now, signal });
-    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    const { facts, warnings } = await revokeCredential(runtime, { lease, now, signal });
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
     return warnings.length === 0 ? {} : { warnings };
   } catch (error) {
     if (options.isSync || !(error instanceof LockstepError)) throw error;
@@ -49,7 +49,7 @@ export async function revokeLease(
  * credentials.
  */
 export async function revokeLeasesByPrefix(
-  host: EngineRunner,
+  runtime: EngineRunner,
   options: {
     readonly call: LeaseCall;
     readonly prefix: string;
@@ -63,17 +63,17 @@ export async function revokeLeasesByPrefix(
   // As in Vault, the prefix may also be the complete id of a single lease.
   const warnings: string[] = [];
   const revoke = async (id: string): Promise<void> => {
-    warnings.push(...((await revokeLease(host, { ...options, id })).warnings ?? []));
+    warnings.push(...((await revokeLease(runtime, { ...options, id })).warnings ?? []));
   };
-  if (options.isForced && readLease(host.state(mount), options.prefix) !== undefined)
-    await record(host, mount, 'leasesDeleted', [options.prefix]);
+  if (options.isForced && readLease(runtime.state(mount), options.prefix) !== undefined)
+    await record(runtime, mount, 'leasesDeleted', [options.prefix]);
   else await revoke(options.prefix);
-  await revokeTokensByPrefix(host, prefix, options.call);
+  await revokeTokensByPrefix(runtime, prefix, options.call);
   // Mark all leases for revocation first, so that one unreachable database does not leave the remaining leases valid.
-  for await (const ids of leasePages(host, prefix, options.call))
-    await record(host, mount, options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids);
+  for await (const ids of leasePages(runtime, prefix, options.call))
+    await record(runtime, mount, options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids);
   if (options.isSync && !options.isForced)
-    for await (const ids of leasePages(host, prefix, options.call)) for (const id of ids) await revoke(id);
+    for await (const ids of leasePages(runtime, prefix, options.call)) for (const id of ids) await revoke(id);
   return warnings.length === 0 ? {} : { warnings: warnings.slice(0, 1) };
 }
 
@@ -81,15 +81,15 @@ export async function revokeLeasesByPrefix(
  * Marks a token's leases for revocation, which the leader completes in the background. Used for tokens issued by the
  * Vault server being migrated from.
  */
-export async function revokeLeasesOfToken(host: LogWriter, tokenId: string): Promise<void> {
+export async function revokeLeasesOfToken(runtime: LogWriter, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   const mount = rootScope.mounts.lease;
   for (let from = prefix; ; ) {
-    const keys = await host.state(mount).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
+    const keys = await runtime.state(mount).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
     await record(
-      host,
+      runtime,
       mount,
       'leaseRevocationsStarted',
       keys.map((key) => key.slice(prefix.length)),
@@ -98,9 +98,9 @@ export async function revokeLeasesOfToken(host: LogWriter, tokenId: string): Pro
   }
 }
 
-async function* leasePages(host: StateReader, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
+async function* leasePages(runtime: StateReader, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await listLeaseIds(host.state(getCallScope(call).mounts.lease), {
+    const ids = await listLeaseIds(runtime.state(getCallScope(call).mounts.lease), {
       prefix,
       after,
       limit: leasesPerListOrRevokeBatchMax,
@@ -114,12 +114,12 @@ async function* leasePages(host: StateReader, prefix: string, call: LeaseCall): 
 }
 
 async function record(
-  host: LogWriter,
+  runtime: LogWriter,
   mount: MountId,
   type: 'leaseRevocationsStarted' | 'leasesDeleted',
   leaseIds: readonly string[],
 ): Promise<void> {
-  await recordInBatches(host, leaseIds, {
-    build: (ids) => ({ facts: [{ mount, factVersion: host.factVersion, fact: leaseFacts.encode({ type, ids }) }] }),
+  await recordInBatches(runtime, leaseIds, {
+    build: (ids) => ({ facts: [{ mount, factVersion: runtime.factVersion, fact: leaseFacts.encode({ type, ids }) }] }),
   });
 }

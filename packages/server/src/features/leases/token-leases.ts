@@ -7,7 +7,7 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
@@ -15,21 +15,21 @@ import { getCallScope } from '../../request/scope.ts';
 
 /** Returns the valid token of the call's namespace that a lease id refers to, if any. */
 export function findTokenByLeaseId(
-  host: StateReader,
+  runtime: StateReader,
   leaseId: string,
   call: Pick<LeaseCall, 'now' | 'namespace'>,
 ): Token | undefined {
-  return keepIfAlive(host.state(clusterMounts.token), findAnyTokenByLeaseId(host, leaseId, call), call.now);
+  return keepIfAlive(runtime.state(clusterMounts.token), findAnyTokenByLeaseId(runtime, leaseId, call), call.now);
 }
 
 /** Like {@link findTokenByLeaseId}, but also returns a token that is invalid and not yet deleted. */
 export function findAnyTokenByLeaseId(
-  host: StateReader,
+  runtime: StateReader,
   leaseId: string,
   call: Pick<LeaseCall, 'namespace'>,
 ): Token | undefined {
   const [tokenId = ''] = leaseId.slice(leaseId.lastIndexOf('/') + 1).split('.', 1);
-  const token = readTokenRecord(host.state(clusterMounts.token), tokenId);
+  const token = readTokenRecord(runtime.state(clusterMounts.token), tokenId);
   if (token === undefined || getTokenNamespace(token) !== call.namespace.id) return undefined;
   return token.expiresMs > 0 && getLeaseId(token) === leaseId ? token : undefined;
 }
@@ -48,9 +48,9 @@ interface TokenSource {
   readonly isOwn: (token: Token) => boolean;
 }
 
-function listTokenSources(host: StateReader, folder: string, call: LeaseCall): readonly TokenSource[] {
-  const state = host.state(clusterMounts.token);
-  const logins = readMountTable(host.state(getCallScope(call).mounts.system)).mounts.filter(
+function listTokenSources(runtime: StateReader, folder: string, call: LeaseCall): readonly TokenSource[] {
+  const state = runtime.state(clusterMounts.token);
+  const logins = readMountTable(runtime.state(getCallScope(call).mounts.system)).mounts.filter(
     (mount) => getMountClass(mount) === 'auth',
   );
   const sources: readonly TokenSource[] = [
@@ -70,11 +70,11 @@ function listTokenSources(host: StateReader, folder: string, call: LeaseCall): r
 
 /** Yields pages of expiring tokens, valid or not, issued under `folder`, which is empty or ends with a slash. */
 async function* scanTokens(
-  host: StateReader,
+  runtime: StateReader,
   { keys: prefix, readId, isOwn }: TokenSource,
   folder: string,
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
-  const state = host.state(clusterMounts.token);
+  const state = runtime.state(clusterMounts.token);
   for (let from = prefix; ; ) {
     const keys = await state.keys({ prefix, from, limit: keysPerExpirySweepMax });
     const tokens = keys.flatMap((key) => readTokenRecord(state, readId(key)) ?? []);
@@ -90,16 +90,16 @@ async function* scanTokens(
 
 /** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
 export async function listTokenLeasesInFolder(
-  host: StateReader,
+  runtime: StateReader,
   folder: string,
   call: LeaseCall,
 ): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  for (const source of listTokenSources(host, folder, call)) {
+  for (const source of listTokenSources(runtime, folder, call)) {
     let scanned = 0;
-    for await (const page of scanTokens(host, source, folder)) {
+    for await (const page of scanTokens(runtime, source, folder)) {
       const tokens = page.tokens.filter(
-        (token) => keepIfAlive(host.state(clusterMounts.token), token, call.now) !== undefined,
+        (token) => keepIfAlive(runtime.state(clusterMounts.token), token, call.now) !== undefined,
       );
       for (const token of tokens) names.add(getChildName(getLeaseId(token), folder));
       // Stop early if `folder` is above the mount path. All of the mount's tokens then appear under the same subfolder.
@@ -122,11 +122,11 @@ function getChildName(id: string, folder: string): string {
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensByPrefix(host: LogWriter, folder: string, call: LeaseCall): Promise<void> {
-  for (const source of listTokenSources(host, folder, call)) {
-    for await (const { tokens } of scanTokens(host, source, folder)) {
+export async function revokeTokensByPrefix(runtime: LogWriter, folder: string, call: LeaseCall): Promise<void> {
+  for (const source of listTokenSources(runtime, folder, call)) {
+    for await (const { tokens } of scanTokens(runtime, source, folder)) {
       await revokeTokens(
-        host,
+        runtime,
         tokens.map(({ id }) => id),
       );
       call.signal.throwIfAborted();
@@ -134,14 +134,14 @@ export async function revokeTokensByPrefix(host: LogWriter, folder: string, call
   }
 }
 
-export async function revokeTokens(host: LogWriter, ids: readonly string[]): Promise<void> {
-  const { factVersion } = host;
+export async function revokeTokens(runtime: LogWriter, ids: readonly string[]): Promise<void> {
+  const { factVersion } = runtime;
   const facts = ids.map((id) => ({
     mount: clusterMounts.token,
     factVersion,
     fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
   }));
-  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+  await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }
 
 /** The parts of a call that lease operations use. They act only on the leases of `namespace`. */

@@ -8,7 +8,7 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
-import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 
 /**
  * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.
@@ -17,27 +17,27 @@ import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
  * background.
  */
 export async function waitForUnmount(
-  host: LogWriter,
+  runtime: LogWriter,
   { signal }: Pick<Call, 'signal'>,
   mount: Pick<MountRecord, 'id' | 'path'>,
 ): Promise<void> {
   const deadline = performance.now() + unmountWaitMs;
   for (let after = ''; ; ) {
-    await host.confirmRead(performance.now() + requestDeadlineMs);
-    if (findMountById(host.state(getSiblingMounts(mount.id).system), mount.id) === undefined) return;
-    const { facts, next } = await sweepMountBeingDisabled(host, mount, after);
+    await runtime.confirmRead(performance.now() + requestDeadlineMs);
+    if (findMountById(runtime.state(getSiblingMounts(mount.id).system), mount.id) === undefined) return;
+    const { facts, next } = await sweepMountBeingDisabled(runtime, mount, after);
     after = next;
-    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
     if (facts.length > 0) continue;
-    if (performance.now() > deadline || signal.aborted || !areRequestedCallsAllowed(host))
-      throw unmountPendingError(host, mount);
+    if (performance.now() > deadline || signal.aborted || !areRequestedCallsAllowed(runtime))
+      throw unmountPendingError(runtime, mount);
     await setTimeout(unmountPollIntervalMs);
   }
 }
 
-function unmountPendingError(host: StateReader, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
-  const remaining = countLeases(host.state(getSiblingMounts(id).lease), id);
-  const hint = areRequestedCallsAllowed(host)
+function unmountPendingError(runtime: StateReader, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
+  const remaining = countLeases(runtime.state(getSiblingMounts(id).lease), id);
+  const hint = areRequestedCallsAllowed(runtime)
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
     : createExternalCallsPausedError().message;
   return new LockstepError(

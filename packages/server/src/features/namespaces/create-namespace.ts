@@ -18,13 +18,13 @@ import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records'
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { type Namespace, type NamespaceFact, namespaceCodec } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { formatNamespace } from './format-namespace.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 /** Creates a child of the call's namespace. It needs no other state: its built-in mounts start empty. */
 export function createNamespace(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   name: string,
   customMetadata: Namespace['customMetadata'],
@@ -49,7 +49,7 @@ export function createNamespace(
       'invalid-input',
       `a namespace's full path must be at most ${namespacePathLengthMax} characters long`,
     );
-  requireUnusedName(host, call, name);
+  requireUnusedName(runtime, call, name);
   return {
     facts: [{ type: 'namespaceCreated', ...record }],
     expects: [
@@ -66,7 +66,7 @@ export function createNamespace(
 }
 
 /** Names are compared case-insensitively, like mount paths and `deny` rules. */
-function requireUnusedName(host: StateReader, call: Call, name: string): void {
+function requireUnusedName(runtime: StateReader, call: Call, name: string): void {
   const scope = getCallScope(call);
   const sibling = findChildIgnoringCase(call.state, scope.id, name);
   if (sibling !== undefined)
@@ -74,8 +74,8 @@ function requireUnusedName(host: StateReader, call: Call, name: string): void {
       'invalid-input',
       `new namespace differs only in case from existing namespace: ${sibling.name}/`,
     );
-  const forwarded = scope.id === rootNamespace ? readForwardedMounts(host.state(clusterMounts.forwarding)) : [];
-  const mount = [...readMountTable(host.state(scope.mounts.system)).all, ...forwarded].find(({ path }) =>
+  const forwarded = scope.id === rootNamespace ? readForwardedMounts(runtime.state(clusterMounts.forwarding)) : [];
+  const mount = [...readMountTable(runtime.state(scope.mounts.system)).all, ...forwarded].find(({ path }) =>
     path.toLowerCase().startsWith(`${name.toLowerCase()}/`),
   );
   if (mount !== undefined)

@@ -8,7 +8,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRecordScope } from '../../request/scope.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { listIrrevocableLeases } from '../leases/maintenance-routes.ts';
@@ -26,7 +26,7 @@ export function startDeletion(call: Call, { id, deletion }: Namespace): Decision
 
 /** Lets a deletion drop its remaining leases. The reply lists them, because their credentials may still work. */
 export async function forceDeletion(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   record: Namespace,
 ): Promise<Decision<NamespaceFact>> {
@@ -40,7 +40,7 @@ export async function forceDeletion(
       'failed-precondition',
       `delete namespace "${record.path}" without force first, so that its leases are revoked`,
     );
-  const leases = ignoreConflicts(host.state(getRecordScope(record).mounts.lease), 'they appear only in the reply');
+  const leases = ignoreConflicts(runtime.state(getRecordScope(record).mounts.lease), 'they appear only in the reply');
   const count = countLeases(leases);
   const ids = await listLeaseIds(leases, { prefix: '', limit: leasesPerListOrRevokeBatchMax });
   return {
@@ -50,16 +50,16 @@ export async function forceDeletion(
 }
 
 /** Returns the `deletion` field of a namespace that is being deleted. As on `sys/leases`, revocation errors need sudo. */
-export async function describeDeletion(host: StateReader, call: Call, record: Namespace): Promise<JsonObject> {
+export async function describeDeletion(runtime: StateReader, call: Call, record: Namespace): Promise<JsonObject> {
   if (record.deletion === undefined) return {};
   const scope = getRecordScope(record);
   const deletion = {
     started_time: new Date(record.deletion.startedMs).toISOString(),
     forced: record.deletion.isForced,
-    mounts_remaining: readMountTable(host.state(scope.mounts.system)).all.length,
-    leases_remaining: countLeases(host.state(scope.mounts.lease)),
-    ...(call.caller?.hasSudo === true ? { stuck_leases: (await listIrrevocableLeases(host, scope)).leases } : {}),
-    ...(host.areExternalCallsAllowed() ? {} : { paused: true }),
+    mounts_remaining: readMountTable(runtime.state(scope.mounts.system)).all.length,
+    leases_remaining: countLeases(runtime.state(scope.mounts.lease)),
+    ...(call.caller?.hasSudo === true ? { stuck_leases: (await listIrrevocableLeases(runtime, scope)).leases } : {}),
+    ...(runtime.areExternalCallsAllowed() ? {} : { paused: true }),
   };
   return { deletion };
 }

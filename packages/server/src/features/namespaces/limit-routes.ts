@@ -25,7 +25,7 @@ import { accessListLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
 import { parseAddressRule } from '@lockstep/net/address-rules';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 
@@ -44,13 +44,13 @@ const quotaFields = refuseNulls({
 });
 
 /** Returns the routes with which a namespace sets the quotas of its descendants, and reads its own. */
-export function quotaRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
+export function quotaRoutes(runtime: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
   const path = 'quotas/namespace/:path*';
   const target = {
     path: textField({ description: "Path of a descendant of the request's namespace", required: true }),
   };
   const requireDescendant = (call: Call, given: string): Scope => {
-    const scope = requireNamespace(host, call, given);
+    const scope = requireNamespace(runtime, call, given);
     if (scope.id === call.namespace.id)
       throw fieldError('path', 'must name a descendant, because quotas are set from above');
     return scope;
@@ -167,7 +167,7 @@ const accessFields = refuseNulls({
 });
 
 /** Returns the root-only routes that set the addresses and plugins that namespaces may use. */
-export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
+export function accessRoutes(runtime: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
   const common = { path: 'config/namespace-access/:path*', needsSudo: true };
   const target = { path: textField({ description: 'Path of the namespace; omit it for the default', default: '' }) };
   return [
@@ -177,7 +177,7 @@ export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<N
       summary: 'Set the addresses and plugins that a namespace and its descendants may use',
       fields: { ...target, ...accessFields },
       handle: (call, fields) => {
-        const scope = requireNamespace(host, call, fields.path);
+        const scope = requireNamespace(runtime, call, fields.path);
         const before = resolveAccess(call.state, scope);
         return setAccess(scope, {
           allowedAddresses: requireRules('allowed_addresses', fields.allowed_addresses ?? before.allowedAddresses),
@@ -192,7 +192,7 @@ export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<N
       summary: 'Read the addresses and plugins that a namespace may use',
       fields: target,
       handle: (call, fields) => {
-        const scope = requireNamespace(host, call, fields.path);
+        const scope = requireNamespace(runtime, call, fields.path);
         const { allowedAddresses, deniedAddresses, plugins } = resolveAccess(call.state, scope);
         const inherited = call.state.get(namespaceAccessKey(scope.id)) === undefined;
         const data = { allowed_addresses: allowedAddresses, denied_addresses: deniedAddresses, plugins, inherited };
@@ -204,7 +204,7 @@ export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<N
       operation: 'delete',
       summary: "Make a namespace inherit its parent's addresses and plugins",
       fields: target,
-      handle: (call, fields) => setAccess(requireNamespace(host, call, fields.path), undefined),
+      handle: (call, fields) => setAccess(requireNamespace(runtime, call, fields.path), undefined),
     }),
   ];
 }
@@ -220,8 +220,8 @@ function setAccess({ id }: Scope, access: NamespaceAccess | undefined): Decision
 }
 
 /** Returns the namespace at a path that is relative to the request's namespace. It may be locked or being deleted. */
-function requireNamespace(host: Pick<StateReader, 'state'>, call: Call, path: string): Scope {
-  const { scope, path: rest } = descendByPath(host, getCallScope(call), path);
+function requireNamespace(runtime: Pick<StateReader, 'state'>, call: Call, path: string): Scope {
+  const { scope, path: rest } = descendByPath(runtime, getCallScope(call), path);
   if (rest !== '') throw new LockstepError('not-found', `namespace "${path}" does not exist`);
   return scope;
 }

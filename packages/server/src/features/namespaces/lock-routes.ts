@@ -6,7 +6,7 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { textField } from '@lockstep/contract/fields';
 import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { type Scope, getCallScope, isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { resolveCallerPermissions } from './visible-namespaces.ts';
@@ -15,7 +15,7 @@ const route = createRouteFactory<NamespaceFact>();
 const path = textField({ description: "Path of a descendant; defaults to the request's namespace", default: '' });
 
 /** Returns the routes that lock and unlock a namespace. A locked namespace and its descendants refuse all requests. */
-export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
+export function lockRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'write',
@@ -24,7 +24,7 @@ export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[]
       allowedWhenDiskFull: true,
       isPriority: true,
       fields: { path },
-      handle: (call, fields) => lock(host, call, fields.path),
+      handle: (call, fields) => lock(runtime, call, fields.path),
     }),
     route({
       operation: 'write',
@@ -40,17 +40,17 @@ export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[]
           default: '',
         }),
       },
-      handle: (call, fields) => unlock(host, call, fields.path, fields.unlock_key),
+      handle: (call, fields) => unlock(runtime, call, fields.path, fields.unlock_key),
     }),
   ];
 }
 
-function lock(host: TokenVerifier, call: Call, targetPath: string): Decision<NamespaceFact> {
-  const record = requireTarget(host, call, targetPath);
-  const grantor = findHighestGrantor(host, call, `api-lock/lock/${targetPath}`, 'update');
+function lock(runtime: TokenVerifier, call: Call, targetPath: string): Decision<NamespaceFact> {
+  const record = requireTarget(runtime, call, targetPath);
+  const grantor = findHighestGrantor(runtime, call, `api-lock/lock/${targetPath}`, 'update');
   const lockedBy = grantor?.id ?? call.namespace.id;
   // A lock from above replaces a tenant's own lock, whose key the tenant holds.
-  if (record.lock !== undefined && !readScope(host, NamespaceId(record.lock.lockedBy)).ancestors.includes(lockedBy))
+  if (record.lock !== undefined && !readScope(runtime, NamespaceId(record.lock.lockedBy)).ancestors.includes(lockedBy))
     throw new LockstepError('failed-precondition', `cannot lock namespace "${record.path}": is already locked`);
   const locked = record.ancestorIds.map((id) => readNamespace(call.state, id)).find((one) => one?.lock !== undefined);
   if (locked !== undefined)
@@ -66,10 +66,10 @@ function lock(host: TokenVerifier, call: Call, targetPath: string): Decision<Nam
   };
 }
 
-function unlock(host: TokenVerifier, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
+function unlock(runtime: TokenVerifier, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
   // A locked namespace serves only its own unlock.
-  if (targetPath !== '') requireAvailableScope(host, call.namespace);
-  const record = requireTarget(host, call, targetPath);
+  if (targetPath !== '') requireAvailableScope(runtime, call.namespace);
+  const record = requireTarget(runtime, call, targetPath);
   if (record.lock === undefined)
     throw new LockstepError('failed-precondition', `namespace "${record.path}" is not locked`);
   const above = record.ancestorIds.map((id) => readNamespace(call.state, id)).find((one) => one?.lock !== undefined);
@@ -78,7 +78,7 @@ function unlock(host: TokenVerifier, call: Call, targetPath: string, key: string
       'failed-precondition',
       `cannot unlock "${record.path}" with namespace "${above.path}" being locked; unlock that first`,
     );
-  if (key === '') requireSudoOverLock(host, call, targetPath, record.lock);
+  if (key === '') requireSudoOverLock(runtime, call, targetPath, record.lock);
   else if (!timingSafeEqual(hashKey(key), record.lock.keyHash))
     throw new LockstepError('invalid-input', 'incorrect unlock key', { field: 'unlock_key' });
   return {
@@ -88,9 +88,9 @@ function unlock(host: TokenVerifier, call: Call, targetPath: string, key: string
 }
 
 /** Stops a tenant from removing a lock that was placed from above with a policy that the tenant wrote itself. */
-function requireSudoOverLock(host: TokenVerifier, call: Call, targetPath: string, placed: NamespaceLock): void {
+function requireSudoOverLock(runtime: TokenVerifier, call: Call, targetPath: string, placed: NamespaceLock): void {
   if (call.caller?.hasSudo !== true) throw fieldError('unlock_key', 'is required without the sudo capability');
-  if (!outranksLock(host, findHighestGrantor(host, call, `api-lock/unlock/${targetPath}`, 'sudo'), placed))
+  if (!outranksLock(runtime, findHighestGrantor(runtime, call, `api-lock/unlock/${targetPath}`, 'sudo'), placed))
     throw fieldError('unlock_key', 'is required, because an administrator of an ancestor namespace placed the lock');
 }
 
@@ -100,8 +100,11 @@ function requireSudoOverLock(host: TokenVerifier, call: Call, targetPath: string
  * @throws {LockstepError} `failed-precondition` unless the namespace that placed the lock, or an ancestor of it, gives
  * the caller `delete` on the child's path.
  */
-export function requireDeletionOverLock(host: TokenVerifier, call: Call, child: Namespace): void {
-  if (child.lock === undefined || outranksLock(host, findHighestGrantor(host, call, child.name, 'delete'), child.lock))
+export function requireDeletionOverLock(runtime: TokenVerifier, call: Call, child: Namespace): void {
+  if (
+    child.lock === undefined ||
+    outranksLock(runtime, findHighestGrantor(runtime, call, child.name, 'delete'), child.lock)
+  )
     return;
   throw new LockstepError(
     'failed-precondition',
@@ -109,20 +112,25 @@ export function requireDeletionOverLock(host: TokenVerifier, call: Call, child: 
   );
 }
 
-function outranksLock(host: StateReader, grantor: Scope | undefined, { lockedBy }: NamespaceLock): boolean {
-  return grantor !== undefined && isWithin(readScope(host, NamespaceId(lockedBy)), grantor.id);
+function outranksLock(runtime: StateReader, grantor: Scope | undefined, { lockedBy }: NamespaceLock): boolean {
+  return grantor !== undefined && isWithin(readScope(runtime, NamespaceId(lockedBy)), grantor.id);
 }
 
 /** Returns the highest namespace whose own policies give the caller a capability on a path below `sys/namespaces/`. */
-function findHighestGrantor(host: TokenVerifier, call: Call, below: string, capability: Capability): Scope | undefined {
+function findHighestGrantor(
+  runtime: TokenVerifier,
+  call: Call,
+  below: string,
+  capability: Capability,
+): Scope | undefined {
   const fullPath = `${call.namespace.path}sys/namespaces/${below}`.replace(/\/$/, '');
-  return resolveCallerPermissions(host, call, getCallScope(call))?.grants.find(({ scope, acl }) =>
+  return resolveCallerPermissions(runtime, call, getCallScope(call))?.grants.find(({ scope, acl }) =>
     acl.capabilities(fullPath.slice(scope.path.length)).some((name) => name === capability || name === 'root'),
   )?.scope;
 }
 
-function requireTarget(host: StateReader, call: Call, targetPath: string): Namespace {
-  const { scope, path: rest } = descendByPath(host, getCallScope(call), targetPath);
+function requireTarget(runtime: StateReader, call: Call, targetPath: string): Namespace {
+  const { scope, path: rest } = descendByPath(runtime, getCallScope(call), targetPath);
   if (rest === '' && scope.id === rootNamespace)
     throw new LockstepError('invalid-input', 'root namespace cannot be locked/unlocked');
   const record = rest === '' ? readNamespace(call.state, scope.id) : undefined;

@@ -20,7 +20,7 @@ import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { createNamespace } from './create-namespace.ts';
 import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
 import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
@@ -33,7 +33,7 @@ const name = textField({ description: "Name of a direct child of the request's n
 const path = 'namespaces/:name*';
 
 /** Returns the routes of `sys/namespaces`. Each acts only on descendants of the request's namespace. */
-export function namespaceRoutes(host: TokenVerifier): Engine {
+export function namespaceRoutes(runtime: TokenVerifier): Engine {
   return defineEngine<NamespaceFact>({
     kind: 'namespace',
     description: 'namespaces',
@@ -50,14 +50,14 @@ export function namespaceRoutes(host: TokenVerifier): Engine {
     routes: [
       ...allowInNamespaces([
         ...listRoutes,
-        ...writeRoutes(host),
-        ...childRoutes(host),
-        ...lockRoutes(host),
-        visibleNamespacesRoute(host),
+        ...writeRoutes(runtime),
+        ...childRoutes(runtime),
+        ...lockRoutes(runtime),
+        visibleNamespacesRoute(runtime),
       ]),
-      ...quotaRoutes(host),
+      ...quotaRoutes(runtime),
       ...defaultQuotaRoutes,
-      ...accessRoutes(host),
+      ...accessRoutes(runtime),
     ],
     apply: applyNamespaceFact,
   });
@@ -91,7 +91,7 @@ const listRoutes: readonly Route<NamespaceFact>[] = [
   }),
 ];
 
-function writeRoutes(host: StateReader): readonly Route<NamespaceFact>[] {
+function writeRoutes(runtime: StateReader): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'write',
@@ -109,7 +109,7 @@ function writeRoutes(host: StateReader): readonly Route<NamespaceFact>[] {
         const existing = findChild(call, fields.name);
         const metadata = parseNamespaceMetadata(fields.custom_metadata);
         return existing === undefined
-          ? createNamespace(host, call, fields.name, metadata)
+          ? createNamespace(runtime, call, fields.name, metadata)
           : setMetadata(existing, metadata);
       },
     }),
@@ -132,7 +132,7 @@ function writeRoutes(host: StateReader): readonly Route<NamespaceFact>[] {
   ];
 }
 
-function childRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
+function childRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'read',
@@ -142,7 +142,7 @@ function childRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
       handle: async (call, fields) => {
         const found = findChild(call, fields.name);
         if (found === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: { ...formatNamespace(found), ...(await describeDeletion(host, call, found)) } } };
+        return { reply: { data: { ...formatNamespace(found), ...(await describeDeletion(runtime, call, found)) } } };
       },
     }),
     route({
@@ -159,8 +159,8 @@ function childRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
       handle: async (call, fields) => {
         const found = findChild(call, fields.name);
         if (found === undefined) return { reply: { warnings: ['requested namespace does not exist'] } };
-        requireDeletionOverLock(host, call, found);
-        return fields.force ? await forceDeletion(host, call, found) : startDeletion(call, found);
+        requireDeletionOverLock(runtime, call, found);
+        return fields.force ? await forceDeletion(runtime, call, found) : startDeletion(call, found);
       },
     }),
   ];

@@ -11,7 +11,7 @@ import {
 import { listDirectGroups } from '@lockstep/auth/identity/read-identity';
 import { namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import {
   type Scope,
   getCallScope,
@@ -27,7 +27,7 @@ import { groupLookupsPerNamespaceListMax } from '../../limits.ts';
 const route = createRouteFactory<NamespaceFact>();
 
 /** Returns the route with which a user interface fills its namespace picker. It needs a token, but no policy. */
-export function visibleNamespacesRoute(host: TokenVerifier): Route<NamespaceFact> {
+export function visibleNamespacesRoute(runtime: TokenVerifier): Route<NamespaceFact> {
   return route({
     operation: 'read',
     path: 'internal/ui/namespaces',
@@ -35,40 +35,40 @@ export function visibleNamespacesRoute(host: TokenVerifier): Route<NamespaceFact
     isPublic: true,
     fields: {},
     handle: async (call) => {
-      const token = findCallerToken(host, call);
+      const token = findCallerToken(runtime, call);
       if (token === undefined) throw new LockstepError('denied', 'permission denied');
-      const keys = (await listVisibleChildren(host, call, token)).map(({ name }) => `${name}/`);
+      const keys = (await listVisibleChildren(runtime, call, token)).map(({ name }) => `${name}/`);
       return { reply: { data: keys.length === 0 ? {} : { keys } } };
     },
   });
 }
 
 /** Resolves a path that starts with the name of a child namespace, for `sys/internal/ui/mounts/:path`. */
-export function locateInDescendant(host: TokenVerifier, call: Call, path: string): LocatedPath | undefined {
-  const { scope } = descendByPath(host, getCallScope(call), path);
+export function locateInDescendant(runtime: TokenVerifier, call: Call, path: string): LocatedPath | undefined {
+  const { scope } = descendByPath(runtime, getCallScope(call), path);
   if (scope.id === call.namespace.id) return undefined;
-  requireAvailableScope(host, scope);
-  const acl = resolveCallerPermissions(host, call, scope)?.acl;
+  requireAvailableScope(runtime, scope);
+  const acl = resolveCallerPermissions(runtime, call, scope)?.acl;
   return {
     prefix: scope.path.slice(call.namespace.path.length),
-    state: host.state(scope.mounts.system),
+    state: runtime.state(scope.mounts.system),
     hasAccessUnder: (prefix) => acl?.grantsBelow(prefix) === true,
   };
 }
 
 /** Returns the permissions of the caller's token in `scope`, or undefined if the call has no token of this cluster. */
-export function resolveCallerPermissions(host: TokenVerifier, call: Call, scope: Scope): Permissions | undefined {
-  const token = findCallerToken(host, call);
-  return token === undefined ? undefined : resolvePermissions(host, token, scope);
+export function resolveCallerPermissions(runtime: TokenVerifier, call: Call, scope: Scope): Permissions | undefined {
+  const token = findCallerToken(runtime, call);
+  return token === undefined ? undefined : resolvePermissions(runtime, token, scope);
 }
 
-function findCallerToken(host: TokenVerifier, { presentedToken, now }: Call): Token | undefined {
-  return presentedToken === undefined ? undefined : findValidToken(host, presentedToken, now);
+function findCallerToken(runtime: TokenVerifier, { presentedToken, now }: Call): Token | undefined {
+  return presentedToken === undefined ? undefined : findValidToken(runtime, presentedToken, now);
 }
 
-async function listVisibleChildren(host: TokenVerifier, call: Call, token: Token): Promise<readonly Namespace[]> {
+async function listVisibleChildren(runtime: TokenVerifier, call: Call, token: Token): Promise<readonly Namespace[]> {
   const scope = getCallScope(call);
-  const home = readScope(host, getTokenNamespace(token));
+  const home = readScope(runtime, getTokenNamespace(token));
   const depth = scope.ancestors.length + 1;
   if (!isWithin(scope, home.id)) {
     // From above its own namespace, a token sees only the child that leads there.
@@ -76,9 +76,9 @@ async function listVisibleChildren(host: TokenVerifier, call: Call, token: Token
     const child = id === undefined ? undefined : readNamespace(call.state, id);
     return child === undefined ? [] : [child];
   }
-  const permissions = resolvePermissions(host, token, scope);
+  const permissions = resolvePermissions(runtime, token, scope);
   if (permissions === undefined) return [];
-  const granting = await listNamespacesWithCallerGroups(host, call, permissions);
+  const granting = await listNamespacesWithCallerGroups(runtime, call, permissions);
   const grantingChildren = new Set(granting.map(({ id, ancestorIds }) => ancestorIds[depth] ?? id));
   return await filterYielding(
     await listChildNamespaces(call.state, scope.id),
@@ -89,7 +89,7 @@ async function listVisibleChildren(host: TokenVerifier, call: Call, token: Token
 
 /** Lists the descendants with a group that contains the caller. The search is bounded, and starts with the children. */
 async function listNamespacesWithCallerGroups(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   { identity, grants }: Permissions,
 ): Promise<readonly Namespace[]> {
@@ -98,7 +98,7 @@ async function listNamespacesWithCallerGroups(
   const limit = Math.min(namespacesPerListMax, Math.floor(groupLookupsPerNamespaceListMax / memberIds.length));
   const descendants = await listDescendantNamespaces(call.state, call.namespace.id, limit);
   return await filterYielding(descendants.slice(0, limit), (record) => {
-    const state = host.state(getRecordScope(record).mounts.identity);
+    const state = runtime.state(getRecordScope(record).mounts.identity);
     return memberIds.some((id) => listDirectGroups(state, id).length > 0);
   });
 }

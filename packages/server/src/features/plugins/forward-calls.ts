@@ -6,8 +6,8 @@ import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { AppLayerRequestOutcome, Consensus } from '@lockstep/core/port';
 import { requestsInFlightMax } from '../../limits.ts';
 import { FairQueue } from '../../offload/fair-queue.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
-import { callReachableMember, type MemberQueries, type MemberRefusal } from '../cluster/member-queries.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { callReachableMember, type MemberQueries, type MemberRefusal } from '../../background/member-queries.ts';
 import { findTenant } from '../scheduler/find-tenant.ts';
 import { type InstanceAnswer, type InstanceCall, NotLeaderError } from './instance-calls.ts';
 import { forwardedCallsMax, forwardedCallsPerMountMax, leaderRetryDelayMs, leaderWaitMs } from './limits.ts';
@@ -28,7 +28,7 @@ type ForwardedResult =
 
 /** Delivers calls to the leader's instances. It sends a call again only if the call is known to have had no effect. */
 export class CallForwarder {
-  readonly #host: Pick<StateReader, 'state'>;
+  readonly #runtime: Pick<StateReader, 'state'>;
   readonly #consensus: Pick<Consensus, 'status' | 'callMember'>;
   readonly #instances: PluginInstances;
   readonly #queue = new FairQueue(
@@ -44,12 +44,12 @@ export class CallForwarder {
   #callCount = 0;
 
   constructor(
-    host: Pick<StateReader, 'state'>,
+    runtime: Pick<StateReader, 'state'>,
     consensus: Pick<Consensus, 'status' | 'callMember'>,
     queries: MemberQueries,
     instances: PluginInstances,
   ) {
-    this.#host = host;
+    this.#runtime = runtime;
     this.#consensus = consensus;
     this.#instances = instances;
     queries.serve(topic, (call: ForwardedCall) => this.#serve(call));
@@ -85,7 +85,7 @@ export class CallForwarder {
       !this.#queue.add({
         name: String(this.#callCount++),
         group: 'request' in call && call.request.access === 'public' ? `${call.mount} public` : call.mount,
-        tenant: findTenant(this.#host, call.mount),
+        tenant: findTenant(this.#runtime, call.mount),
         run,
       })
     )

@@ -8,7 +8,7 @@ import { type MountOwner, mountOwnerCodec, type PluginFact, pluginFacts } from '
 import { entryPrefix, ownerKey, storedBytesKey } from '../../apply/plugins/records.ts';
 import { encodeTransaction, type TransactionExpectation } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { expectWithinQuotas } from '../../request/namespace-quotas.ts';
 import { requireKeyReplicated, requireStandby } from '../../request/standby/await-standby.ts';
 import {
@@ -20,7 +20,7 @@ import {
 import { findPluginMount } from './plugin-mount.ts';
 import { WalHold } from './wal-hold.ts';
 
-type StorageHost = LogWriter & { readonly estimateNowMs: (wallMs: number) => number };
+type StorageRuntime = LogWriter & { readonly estimateNowMs: (wallMs: number) => number };
 
 /**
  * The storage of one instance. Each write is a transaction that expects the instance's claim of the mount, so no write
@@ -28,7 +28,7 @@ type StorageHost = LogWriter & { readonly estimateNowMs: (wallMs: number) => num
  */
 export class InstanceStorage implements BackendStorage {
   readonly wal: WalHold = new WalHold((key) => this.#delete(key));
-  readonly #host: StorageHost;
+  readonly #runtime: StorageRuntime;
   readonly #mount: MountId;
   readonly #claim: TransactionExpectation;
   readonly #restoredIndex: number;
@@ -36,33 +36,36 @@ export class InstanceStorage implements BackendStorage {
   /** The monotonic time until which the writes so far use up the write rate. */
   #busyUntilMs = 0;
 
-  private constructor(host: StorageHost, mount: MountId, version: number, restoredIndex: number) {
-    this.#host = host;
+  private constructor(runtime: StorageRuntime, mount: MountId, version: number, restoredIndex: number) {
+    this.#runtime = runtime;
     this.#mount = mount;
     this.#claim = { kind: 'unchanged', mount, key: ownerKey, version };
     this.#restoredIndex = restoredIndex;
   }
 
   /** Makes `owner` the only writer of a mount. Afterwards, the local state has every write of earlier owners. */
-  static async claim(host: StorageHost, mount: MountId, owner: MountOwner): Promise<InstanceStorage> {
-    const { factVersion, restoredIndex } = host;
+  static async claim(runtime: StorageRuntime, mount: MountId, owner: MountOwner): Promise<InstanceStorage> {
+    const { factVersion, restoredIndex } = runtime;
     const fact = pluginFacts.encode({ type: 'mountClaimed', ...owner });
-    const state = host.state(mount);
+    const state = runtime.state(mount);
     // Two claims in one log entry would have the same version, so each expects the previous one.
     const expects = [{ kind: 'unchanged', mount, key: ownerKey, version: state.version(ownerKey) } as const];
-    await host.recordFacts({ facts: [{ mount, factVersion, fact }], expects }, performance.now() + requestDeadlineMs);
-    const stored = mountOwnerCodec.decode(host.state(mount).get(ownerKey) ?? new Uint8Array());
+    await runtime.recordFacts(
+      { facts: [{ mount, factVersion, fact }], expects },
+      performance.now() + requestDeadlineMs,
+    );
+    const stored = mountOwnerCodec.decode(runtime.state(mount).get(ownerKey) ?? new Uint8Array());
     if (stored.node !== owner.node || stored.term !== owner.term) throw createDeposedError();
-    return new InstanceStorage(host, mount, host.state(mount).version(ownerKey), restoredIndex);
+    return new InstanceStorage(runtime, mount, runtime.state(mount).version(ownerKey), restoredIndex);
   }
 
   /** False once the mount has another owner, or a write had an unknown outcome. The plugin's caches may then be wrong. */
   get isCurrent(): boolean {
-    const host = this.#host;
+    const runtime = this.#runtime;
     return (
       !this.#isInDoubt &&
-      host.restoredIndex === this.#restoredIndex &&
-      host.areExpectationsMet([this.#claim], TimeMs(0))
+      runtime.restoredIndex === this.#restoredIndex &&
+      runtime.areExpectationsMet([this.#claim], TimeMs(0))
     );
   }
 
@@ -70,10 +73,10 @@ export class InstanceStorage implements BackendStorage {
     this.wal.isHeld(key) ? undefined : this.#readState().get(entryPrefix + key);
 
   readonly put = async (key: string, value: Uint8Array): Promise<void> => {
-    const host = this.#host;
+    const runtime = this.#runtime;
     await this.wal.cancel(key);
     await this.#pace(value.length);
-    const mount = findPluginMount(host, this.#mount);
+    const mount = findPluginMount(runtime, this.#mount);
     if (mount === undefined) throw createDeposedError();
     const state = this.#readState();
     const isGrowing = value.length > (state.get(entryPrefix + key)?.length ?? -1);
@@ -81,9 +84,9 @@ export class InstanceStorage implements BackendStorage {
       throw new LockstepError('too-large', `a plugin may store at most ${storedBytesPerMountMax} bytes in one mount`);
     // Any entry may be a password that the plugin is about to set in another system.
     const waitsForStandby = !mount.plugin.isStandbyWaived;
-    if (waitsForStandby) await requireStandby(host, host.estimateNowMs(0)).catch(addWaiverHint);
+    if (waitsForStandby) await requireStandby(runtime, runtime.estimateNowMs(0)).catch(addWaiverHint);
     await this.record({ type: 'entryStored', key, value }, expectWithinQuotas(mount.scope));
-    if (waitsForStandby) await requireKeyReplicated(host, host.estimateNowMs(0));
+    if (waitsForStandby) await requireKeyReplicated(runtime, runtime.estimateNowMs(0));
   };
 
   readonly delete = async (key: string): Promise<void> => {
@@ -115,13 +118,13 @@ export class InstanceStorage implements BackendStorage {
   async record(fact: PluginFact, quotas: readonly TransactionExpectation[] = []): Promise<void> {
     if (!this.isCurrent) throw createDeposedError();
     const transaction = encodeTransaction({
-      facts: [{ mount: this.#mount, factVersion: this.#host.factVersion, fact: pluginFacts.encode(fact) }],
+      facts: [{ mount: this.#mount, factVersion: this.#runtime.factVersion, fact: pluginFacts.encode(fact) }],
       expects: [this.#claim, ...quotas],
       idempotency: undefined,
       restoredIndex: this.#restoredIndex,
     });
     const allowedWhenDiskFull = fact.type !== 'entryStored';
-    const outcome = await this.#host.record(transaction, performance.now() + requestDeadlineMs, {
+    const outcome = await this.#runtime.record(transaction, performance.now() + requestDeadlineMs, {
       allowedWhenDiskFull,
     });
     if (outcome.kind === 'applied') return;
@@ -139,7 +142,7 @@ export class InstanceStorage implements BackendStorage {
 
   #readState(): ReadableState {
     if (!this.isCurrent) throw createDeposedError();
-    return this.#host.state(this.#mount);
+    return this.#runtime.state(this.#mount);
   }
 
   async #pace(bytes: number): Promise<void> {

@@ -11,8 +11,8 @@ import type { PluginError, PluginSecret } from '@lockstep/plugin-host/backend';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
-import type { Host } from '../../request/host.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { expectWithinQuotas } from '../../request/namespace-quotas.ts';
 import { chargeLeaseIssuance } from '../../request/pipeline/4-commit/charge-issuance.ts';
 import { buildLease, buildLeaseFacts, checkLeaseQuotas } from '../../request/pipeline/4-commit/issued-credentials.ts';
@@ -62,22 +62,22 @@ export function buildPluginLease(
  * @throws {LockstepError} If the lease is refused, or its outcome is unknown. The caller must then revoke the credential.
  */
 export async function recordPluginLease(
-  host: Host,
+  runtime: Runtime,
   mount: PluginMount,
   lease: Lease,
   terms: CallerTerms,
 ): Promise<void> {
   if (lease.payload.length > issuedPayloadBytesMax)
     throw new LockstepError('too-large', `the plugin's leased response has more than ${issuedPayloadBytesMax} bytes`);
-  requireExpiryOutsideStep(host.getRequestTime(lease.issuedMs), lease.expiresMs);
+  requireExpiryOutsideStep(runtime.getRequestTime(lease.issuedMs), lease.expiresMs);
   const deadline = performance.now() + requestDeadlineMs;
   const retried = { tenant: getTenantId(mount.scope), route: 'plugin lease', deadline };
-  await retryConflicts(host.conflicts, retried, async (retrier, isRetry) => {
-    const now = isRetry ? await host.confirmRead(deadline) : TimeMs(lease.issuedMs);
+  await retryConflicts(runtime.conflicts, retried, async (retrier, isRetry) => {
+    const now = isRetry ? await runtime.confirmRead(deadline) : TimeMs(lease.issuedMs);
     const reads = new ReadSet();
-    const changes = host.trackReads(reads, () => {
-      requireValidCaller(host, terms, now);
-      return buildLeaseChanges(host, mount, lease);
+    const changes = runtime.trackReads(reads, () => {
+      requireValidCaller(runtime, terms, now);
+      return buildLeaseChanges(runtime, mount, lease);
     });
     const expects = [
       ...terms.expects,
@@ -85,30 +85,30 @@ export async function recordPluginLease(
       ...expectWithinQuotas(mount.scope),
       ...retrier.expectUnreserved(),
     ];
-    await host.recordFacts({ facts: changes.facts, expects, decidedMs: lease.issuedMs }, deadline);
+    await runtime.recordFacts({ facts: changes.facts, expects, decidedMs: lease.issuedMs }, deadline);
   });
 }
 
 /** Throws `denied` if the caller's token has ended, or derives from a contained principal. */
-export function requireValidCaller(host: Host, { expects, owner }: CallerTerms, now: TimeMs): void {
-  const isAlive = host.withoutTracking(() => host.areExpectationsMet(expects, now));
-  if (!isAlive || isBlocked(host.state(clusterMounts.token), () => owner.links))
+export function requireValidCaller(runtime: Runtime, { expects, owner }: CallerTerms, now: TimeMs): void {
+  const isAlive = runtime.withoutTracking(() => runtime.areExpectationsMet(expects, now));
+  if (!isAlive || isBlocked(runtime.state(clusterMounts.token), () => owner.links))
     throw new LockstepError('denied', 'permission denied');
 }
 
 function buildLeaseChanges(
-  host: Host,
+  runtime: Runtime,
   { scope, view }: PluginMount,
   lease: Lease,
 ): Parameters<LogWriter['recordFacts']>[0] {
-  const current = readMountTable(host.state(scope.mounts.system)).byId.get(view.id);
+  const current = readMountTable(runtime.state(scope.mounts.system)).byId.get(view.id);
   if (current === undefined || current.isClosing || !lease.id.startsWith(current.path))
     throw new LockstepError('failed-precondition', 'the mount was disabled or moved while the request was in flight');
-  const charged = chargeLeaseIssuance(host, lease);
+  const charged = chargeLeaseIssuance(runtime, lease);
   if (charged.refusal !== undefined) throw charged.refusal;
   return {
-    facts: [...buildLeaseFacts(host, lease), ...charged.facts],
-    expects: [...checkLeaseQuotas(host, view), ...charged.expects],
+    facts: [...buildLeaseFacts(runtime, lease), ...charged.facts],
+    expects: [...checkLeaseQuotas(runtime, view), ...charged.expects],
   };
 }
 

@@ -10,7 +10,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { listPluginMountIds } from '../../apply/plugins/mount-index.ts';
 import { readRunningPlugin } from '../../apply/plugins/records.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findTenant } from '../scheduler/find-tenant.ts';
 import type { InstanceCaller } from './instance-calls.ts';
 import { pluginMountsMax, pluginMountsPerTenantMax, pluginMountsReservedForRoot } from './limits.ts';
@@ -18,24 +18,24 @@ import type { PluginCatalog } from './plugin-catalog.ts';
 import { findPluginMount, findStopReason, getFullPath, isPluginAllowed, type PluginMount } from './plugin-mount.ts';
 
 export interface PluginStarter {
-  readonly host: StateReader;
+  readonly runtime: StateReader;
   readonly catalog: PluginCatalog;
   readonly send: InstanceCaller;
 }
 
 export function createMountPlugins(starter: PluginStarter): MountPlugins {
-  const { host, catalog } = starter;
+  const { runtime, catalog } = starter;
   return {
     selectVersion: (call, wanted) => {
       const versions = catalog.listVersions(wanted.class, wanted.name);
-      if (versions.length === 0 || !isPluginAllowed(host, call.namespace, wanted.name)) return undefined;
+      if (versions.length === 0 || !isPluginAllowed(runtime, call.namespace, wanted.name)) return undefined;
       if (wanted.version === '') return versions[0];
       if (versions.includes(wanted.version)) return wanted.version;
       const known = versions.map((version) => version || 'an unversioned entry').join(', ');
       throw fieldError('plugin_version', `is not in the catalog, which has ${known} of "${wanted.name}"`);
     },
     startAfter: (_call, mount, decision) => startAfter(starter, mount, decision),
-    findRunning: (mountId) => readRunningPlugin(host.state(MountId(mountId))),
+    findRunning: (mountId) => readRunningPlugin(runtime.state(MountId(mountId))),
   };
 }
 
@@ -46,9 +46,9 @@ async function startAfter(
 ): Promise<Decision<SystemFact>> {
   const { id, options } = getMountView(mount);
   const ids = listPluginMountIds(
-    ignoreConflicts(starter.host.state(internalMountId), 'the limit may be exceeded by concurrent requests'),
+    ignoreConflicts(starter.runtime.state(internalMountId), 'the limit may be exceeded by concurrent requests'),
   );
-  const getTenant = (one: MountId): string | undefined => findTenant(starter.host, one);
+  const getTenant = (one: MountId): string | undefined => findTenant(starter.runtime, one);
   if (!ids.includes(id)) requireRoomForPluginMount(ids.map(getTenant), getTenant(id));
   if (mount.plugin !== undefined)
     await tryPlugin(starter, { class: getMountClass(mount), plugin: mount.plugin, view: { id, options } });
@@ -86,11 +86,11 @@ export async function tryPlugin(
  *
  * @throws {LockstepError} `outcome-unknown` if one does not start, because its settings have changed nevertheless.
  */
-export async function awaitInstances({ host, send }: PluginStarter, ids: readonly MountId[]): Promise<Reply> {
+export async function awaitInstances({ runtime, send }: PluginStarter, ids: readonly MountId[]): Promise<Reply> {
   const deadline = performance.now() + requestDeadlineMs;
   const warnings: string[] = [];
-  for (const mount of ids.flatMap((id) => findPluginMount(host, id) ?? [])) {
-    const stop = findStopReason(host, mount);
+  for (const mount of ids.flatMap((id) => findPluginMount(runtime, id) ?? [])) {
+    const stop = findStopReason(runtime, mount);
     if (stop !== undefined) warnings.push(`the plugin at "${getFullPath(mount)}" is stopped: ${stop.message}`);
     else
       await send({ kind: 'start', mount: mount.view.id }, deadline).catch((cause: unknown) => {
@@ -105,6 +105,6 @@ export async function awaitInstances({ host, send }: PluginStarter, ids: readonl
 }
 
 /** Lists the plugin mounts of all namespaces. */
-export function listPluginMounts(host: Pick<StateReader, 'state'>): readonly PluginMount[] {
-  return listPluginMountIds(host.state(internalMountId)).flatMap((id) => findPluginMount(host, id) ?? []);
+export function listPluginMounts(runtime: Pick<StateReader, 'state'>): readonly PluginMount[] {
+  return listPluginMountIds(runtime.state(internalMountId)).flatMap((id) => findPluginMount(runtime, id) ?? []);
 }

@@ -13,7 +13,7 @@ import {
 import type { MountOwner } from '../../apply/plugins/facts.generated.ts';
 import { readRunningPlugin } from '../../apply/plugins/records.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
 import { type BackendSettings, buildInternalRequest, type InstanceRequest, NotLeaderError } from './instance-calls.ts';
 import { InstanceStorage } from './instance-storage.ts';
@@ -33,7 +33,7 @@ import { findPluginMount, findStopReason, getFullPath, type PluginMount } from '
 import { createSystemView } from './system-view.ts';
 
 export interface SupervisorOptions {
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly catalog: PluginCatalog;
   readonly log: Logger;
   /** Returns this node and its term while it should run plugins. */
@@ -94,7 +94,7 @@ export class MountSupervisor {
   }
 
   getStatus(mount: PluginMount): InstanceStatus {
-    const stop = findStopReason(this.#options.host, mount);
+    const stop = findStopReason(this.#options.runtime, mount);
     if (stop !== undefined) return { state: 'stopped', reason: stop.message };
     const revision = this.#getRevision(mount);
     const failure = this.#failure?.revision === revision ? this.#failure.reason : '';
@@ -119,7 +119,7 @@ export class MountSupervisor {
       if (!isRevocation && (running?.inFlight.size ?? 0) >= inFlightMax)
         throw new LockstepError('unavailable', `the plugin at "${mount.view.path}" has too many requests in flight`);
       if (running !== undefined)
-        return await this.#track(running, work({ ...running, host: this.#options.host, mount }));
+        return await this.#track(running, work({ ...running, runtime: this.#options.runtime, mount }));
       if (this.#change === undefined) this.#requireNoBackoff(mount);
       await untilAborted(this.#change ?? this.#begin(() => this.#replace(isRevocation)), signal);
     }
@@ -139,9 +139,9 @@ export class MountSupervisor {
   /** Starts, replaces or stops the instance as the state requires, and sends the periodic `rollback` request. */
   reconcile(mayStart: boolean): void {
     if (this.#change !== undefined) return;
-    const { host, findOwner } = this.#options;
-    const mount = findOwner() && findPluginMount(host, this.#id);
-    const stop = mount && findStopReason(host, mount);
+    const { runtime, findOwner } = this.#options;
+    const mount = findOwner() && findPluginMount(runtime, this.#id);
+    const stop = mount && findStopReason(runtime, mount);
     const running = this.#findUsable();
     if (mount === undefined || stop !== undefined) {
       const isInUse =
@@ -153,7 +153,7 @@ export class MountSupervisor {
     }
     if (running?.revision !== this.#getRevision(mount) && mayStart && !this.#isInBackoff(mount))
       return void this.#begin(() => this.#replace(false));
-    if (running !== undefined && host.estimateNowMs(0) + host.time.offsetMs >= running.nextRollbackMs)
+    if (running !== undefined && runtime.estimateNowMs(0) + runtime.time.offsetMs >= running.nextRollbackMs)
       this.#rollBack(running, mount);
   }
 
@@ -165,11 +165,11 @@ export class MountSupervisor {
   }
 
   #requireMount(isRevocation: boolean): PluginMount {
-    const { host, findOwner } = this.#options;
+    const { runtime, findOwner } = this.#options;
     if (findOwner() === undefined || this.#closing.signal.aborted) throw new NotLeaderError();
-    const mount = findPluginMount(host, this.#id);
+    const mount = findPluginMount(runtime, this.#id);
     if (mount === undefined) throw new LockstepError('not-found', 'the mount was disabled');
-    const stop = findStopReason(host, mount);
+    const stop = findStopReason(runtime, mount);
     if (stop === undefined || (isRevocation && stop.allowsRevocation)) return mount;
     throw new LockstepError('failed-precondition', `the plugin at "${mount.view.path}" is stopped: ${stop.message}`);
   }
@@ -213,8 +213,8 @@ export class MountSupervisor {
   }
 
   async #replace(isRevocation: boolean): Promise<void> {
-    const { host, catalog } = this.#options;
-    await untilAborted(host.confirmRead(performance.now() + requestDeadlineMs), this.#closing.signal);
+    const { runtime, catalog } = this.#options;
+    await untilAborted(runtime.confirmRead(performance.now() + requestDeadlineMs), this.#closing.signal);
     const mount = this.#requireMount(isRevocation);
     const revision = this.#getRevision(mount);
     const settings = { class: mount.class, plugin: mount.plugin, options: mount.view.options };
@@ -222,7 +222,7 @@ export class MountSupervisor {
       const file = catalog.requireBackendFile(mount.class, mount.plugin);
       const isUpgrade = this.#findUsable() !== undefined;
       // The old instance keeps serving unless the new binary is known to start.
-      if (isUpgrade) await tryBackend(file, settings, createSystemView(host, mount), this.#closing.signal);
+      if (isUpgrade) await tryBackend(file, settings, createSystemView(runtime, mount), this.#closing.signal);
       await this.#stop(isUpgrade ? upgradeDrainMs : deposedDrainMs);
       this.#running = await this.#startInstance(mount, { file, settings, revision });
     } catch (error) {
@@ -244,12 +244,12 @@ export class MountSupervisor {
       revision,
     }: { readonly file: PluginFile; readonly settings: BackendSettings; readonly revision: string },
   ): Promise<Running> {
-    const { host, log, findOwner } = this.#options;
+    const { runtime, log, findOwner } = this.#options;
     const { signal } = this.#closing;
     const owner = findOwner();
     if (owner === undefined) throw new NotLeaderError();
-    const storage = await untilAborted(InstanceStorage.claim(host, this.#id, owner), signal);
-    const options = { backendUuid: mount.plugin.backendUuid, storage, system: createSystemView(host, mount) };
+    const storage = await untilAborted(InstanceStorage.claim(runtime, this.#id, owner), signal);
+    const options = { backendUuid: mount.plugin.backendUuid, storage, system: createSystemView(runtime, mount) };
     const { backend, stop } = await startBackend(file, settings, options, signal);
     const { unauthenticated: publicPaths, root: sudoPaths } = backend.specialPaths;
     const started = {
@@ -259,7 +259,7 @@ export class MountSupervisor {
       sudoPaths,
     };
     try {
-      if (!isDeepStrictEqual({ ...readRunningPlugin(host.state(this.#id)) }, started))
+      if (!isDeepStrictEqual({ ...readRunningPlugin(runtime.state(this.#id)) }, started))
         await untilAborted(storage.record({ type: 'instanceStarted', ...started }), signal);
     } catch (error) {
       await stop();
@@ -341,10 +341,10 @@ export class MountSupervisor {
 
   /** Lets the plugin undo the operations whose WAL entries remain, and run its periodic work. */
   #rollBack(running: Running, mount: PluginMount): void {
-    const { host, log } = this.#options;
-    const nextMs = host.estimateNowMs(0) + host.time.offsetMs + rollbackIntervalMs;
+    const { runtime, log } = this.#options;
+    const nextMs = runtime.estimateNowMs(0) + runtime.time.offsetMs + rollbackIntervalMs;
     running.nextRollbackMs = Number.POSITIVE_INFINITY;
-    const sent = handleOnInstance({ ...running, host, mount }, buildInternalRequest('rollback', ''), 0);
+    const sent = handleOnInstance({ ...running, runtime, mount }, buildInternalRequest('rollback', ''), 0);
     void this.#track(running, sent)
       .then(
         (answer) => (answer.kind === 'error' && answer.reason !== 'unsupported' ? answer.message : undefined),

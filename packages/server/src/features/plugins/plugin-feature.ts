@@ -7,10 +7,10 @@ import type { Consensus } from '@lockstep/core/port';
 import type { MountPlugins } from '@lockstep/engine-system/mount-plugin';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { MountOwner } from '../../apply/plugins/facts.generated.ts';
-import type { Host } from '../../request/host.ts';
-import type { PluginRunner } from '../../request/host-features.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { PluginRunner } from '../../request/runtime-features.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import type { MemberQueries } from '../cluster/member-queries.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
 import { createFencingWait } from '../regions/promotion/fencing-wait.ts';
 import { CallForwarder } from './forward-calls.ts';
 import { buildInternalRequest, type InstanceCaller, toLockstepError } from './instance-calls.ts';
@@ -42,20 +42,20 @@ export interface PluginFeature {
   readonly awaitInstances: (ids: readonly MountId[]) => Promise<Reply>;
 }
 
-export function createPluginFeature(host: Host, options: PluginFeatureOptions): PluginFeature {
+export function createPluginFeature(runtime: Runtime, options: PluginFeatureOptions): PluginFeature {
   const { consensus, memberQueries, sealController, log } = options;
-  const catalog = new PluginCatalog(options.plugins, () => host.state(clusterMounts.system));
+  const catalog = new PluginCatalog(options.plugins, () => runtime.state(clusterMounts.system));
   const isFencingRuledOut = createFencingWait(consensus, () => performance.now());
   const findOwner = (): MountOwner | undefined => {
     const { id, raft } = consensus.status();
     const isOwner = raft.role === 'leader' && !sealController.isSealed && isFencingRuledOut();
     return isOwner ? { node: id, term: raft.term } : undefined;
   };
-  const instances = new PluginInstances({ host, catalog, log, findOwner });
-  const { send } = new CallForwarder(host, consensus, memberQueries, instances);
-  const starter = { host, catalog, send };
-  const status = createStatusRoute({ host, consensus, memberQueries, catalog, instances });
-  const { checkRequest, decideAndCommit } = new PluginRequests(host, send);
+  const instances = new PluginInstances({ runtime, catalog, log, findOwner });
+  const { send } = new CallForwarder(runtime, consensus, memberQueries, instances);
+  const starter = { runtime, catalog, send };
+  const status = createStatusRoute({ runtime, consensus, memberQueries, catalog, instances });
+  const { checkRequest, decideAndCommit } = new PluginRequests(runtime, send);
   const runner: PluginRunner = {
     checkRequest,
     decideAndCommit,
@@ -69,10 +69,10 @@ export function createPluginFeature(host: Host, options: PluginFeatureOptions): 
     readHelp: (mount, path, deadline) => readHelp(send, { mount, path, deadline }),
     reconcile: () => instances.reconcile(),
     listStates: () =>
-      findOwner() === undefined ? [] : listPluginMounts(host).map((mount) => instances.getStatus(mount).state),
+      findOwner() === undefined ? [] : listPluginMounts(runtime).map((mount) => instances.getStatus(mount).state),
     close: () => instances.close(),
   };
-  const routes = pluginRoutes(host, catalog, [...createReloadRoutes(starter), status]);
+  const routes = pluginRoutes(runtime, catalog, [...createReloadRoutes(starter), status]);
   return {
     catalog,
     routes,

@@ -6,7 +6,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { Backend, PluginRequest, PluginResponse, PluginResult } from '@lockstep/plugin-host/backend';
 import { pluginCallTimeoutMs } from '@lockstep/plugin-host/limits';
 import { getPathAccess } from '../../apply/plugins/engine.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { revokeUndeliveredLease } from '../../request/pipeline/4-commit/revoke-undelivered-lease.ts';
 import type { InstanceAnswer, InstanceRequest, CallerTerms } from './instance-calls.ts';
 import type { InstanceStorage } from './instance-storage.ts';
@@ -16,7 +16,7 @@ import type { HeldRequest } from './wal-hold.ts';
 
 /** A mount's running backend. */
 export interface PluginInstance {
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly backend: Backend;
   readonly storage: InstanceStorage;
   /** The mount's settings at the start of the request. */
@@ -39,12 +39,12 @@ export async function handleOnInstance(
   request: InstanceRequest,
   deadline: number,
 ): Promise<InstanceAnswer> {
-  const { host } = instance;
+  const { runtime } = instance;
   const { operation, callerTerms } = request;
   if (request.access === undefined || operation === 'alias-lookahead') return toAnswer(await send(instance, request));
   // The request may have waited in a queue, or for the instance to start.
   if (callerTerms?.hasSpentUse === false)
-    requireValidCaller(host, callerTerms, TimeMs(Math.floor(host.estimateNowMs(0))));
+    requireValidCaller(runtime, callerTerms, TimeMs(Math.floor(runtime.estimateNowMs(0))));
   const held = instance.storage.wal.begin();
   const result = await send(instance, request).catch((error: unknown) => {
     if (error instanceof LockstepError && errorTable[error.code].refused) held.release().catch(() => undefined);
@@ -71,7 +71,7 @@ interface IssuedCredential {
 
 /** Returns the ID of the credential's lease. If there can be none, revokes the credential and throws. */
 async function leaseCredential(instance: PluginInstance, issued: IssuedCredential): Promise<string> {
-  const { host, mount } = instance;
+  const { runtime, mount } = instance;
   const { request, held, deadline } = issued;
   const lease = toLease(instance, issued);
   try {
@@ -81,7 +81,7 @@ async function leaseCredential(instance: PluginInstance, issued: IssuedCredentia
         'the plugin returned a leased credential on a path that cannot have one',
       );
     if (performance.now() > deadline) throw new LockstepError('deadline-exceeded', 'the plugin answered too late');
-    await recordPluginLease(host, mount, lease, request.callerTerms);
+    await recordPluginLease(runtime, mount, lease, request.callerTerms);
   } catch (error) {
     if (await revokeAtOnce(instance, lease, error)) await held.release().catch(() => undefined);
     else held.abandon();
@@ -89,7 +89,7 @@ async function leaseCredential(instance: PluginInstance, issued: IssuedCredentia
   }
   await held.release().catch((cause: unknown) => {
     // The plugin's rollback would remove the credential while the client uses it.
-    host.revokeInBackground(lease);
+    runtime.revokeInBackground(lease);
     throw new LockstepError('outcome-unknown', 'the request was interrupted; its credential is being revoked', {
       cause,
     });
@@ -97,15 +97,15 @@ async function leaseCredential(instance: PluginInstance, issued: IssuedCredentia
   return lease.id;
 }
 
-function toLease({ host, mount: { view } }: PluginInstance, { request, response }: IssuedCredential): Lease {
+function toLease({ runtime, mount: { view } }: PluginInstance, { request, response }: IssuedCredential): Lease {
   const { path, callerTerms } = request;
   const { data = {}, secret } = response;
   assert(secret !== undefined, 'only a response with a secret is leased');
-  const now = TimeMs(Math.floor(host.estimateNowMs(0)));
+  const now = TimeMs(Math.floor(runtime.estimateNowMs(0)));
   const terms: Pick<CallerTerms, 'owner'> = callerTerms ?? {
-    owner: { path: view.path + path, tokenId: generateBatchTokenId(host.random), maxExpiresMs: 0, links: [] },
+    owner: { path: view.path + path, tokenId: generateBatchTokenId(runtime.random), maxExpiresMs: 0, links: [] },
   };
-  return buildPluginLease({ mount: view, now, random: host.random }, terms, { path, data, secret });
+  return buildPluginLease({ mount: view, now, random: runtime.random }, terms, { path, data, secret });
 }
 
 /** Returns true if the credential is revoked, or has a lease whose revocation the leader repeats. */
@@ -115,10 +115,10 @@ async function revokeAtOnce(instance: PluginInstance, lease: Lease, cause: unkno
     () => false,
   );
   const mayBeRecorded = !(cause instanceof LockstepError && errorTable[cause.code].refused);
-  if (isRevoked && mayBeRecorded) instance.host.revokeInBackground(lease);
+  if (isRevoked && mayBeRecorded) instance.runtime.revokeInBackground(lease);
   // The leases of an auth mount are never revoked through its plugin.
   if (isRevoked || instance.mount.class === 'auth') return isRevoked;
-  return await revokeUndeliveredLease(instance.host, lease).then(
+  return await revokeUndeliveredLease(instance.runtime, lease).then(
     () => true,
     () => false,
   );

@@ -34,14 +34,14 @@ export class PluginInstances {
    */
   serve(call: InstanceCall, deadline: number): Promise<InstanceAnswer> {
     // An instance outlives the request that starts it.
-    return this.#options.host.withoutTracking(() => withoutWorkBudget(() => this.#serve(call, deadline)));
+    return this.#options.runtime.withoutTracking(() => withoutWorkBudget(() => this.#serve(call, deadline)));
   }
 
   /** Starts and stops instances as the state requires. Call it every second. Without plugin mounts, it reads one key. */
   reconcile(): void {
-    const { host, findOwner } = this.#options;
+    const { runtime, findOwner } = this.#options;
     if (this.#closing.signal.aborted) return;
-    const mounted = new Set(findOwner() === undefined ? [] : listPluginMountIds(host.state(internalMountId)));
+    const mounted = new Set(findOwner() === undefined ? [] : listPluginMountIds(runtime.state(internalMountId)));
     for (const id of mounted) this.#getSupervisor(id);
     let changing = [...this.#supervisors.values()].filter(({ isChanging }) => isChanging).length;
     for (const [id, supervisor] of this.#supervisors) {
@@ -62,10 +62,10 @@ export class PluginInstances {
   }
 
   async #serve(call: InstanceCall, deadline: number): Promise<InstanceAnswer> {
-    const { host, findOwner } = this.#options;
+    const { runtime, findOwner } = this.#options;
     if (findOwner() === undefined) throw new NotLeaderError();
     // A deposed leader that has not noticed yet must not answer from its caches.
-    await host.confirmRead(deadline);
+    await runtime.confirmRead(deadline);
     if (findOwner() === undefined || this.#closing.signal.aborted) throw new NotLeaderError();
     if (call.kind === 'try') return await this.#try(call).then(() => ({ kind: 'empty' }));
     const supervisor = this.#getSupervisor(call.mount);
@@ -83,13 +83,13 @@ export class PluginInstances {
   }
 
   async #try({ mount: id, settings }: InstanceCall & { readonly kind: 'try' }): Promise<void> {
-    const { host, catalog } = this.#options;
-    const tenant = findTenant(host, id);
+    const { runtime, catalog } = this.#options;
+    const tenant = findTenant(runtime, id);
     const own = [...this.#trials.values()].filter((other) => tenant !== undefined && other === tenant);
     if (this.#trials.size >= concurrentStartsMax || own.length >= concurrentTrialsPerTenantMax)
       throw new LockstepError('rate-limited', 'too many plugins are starting; nothing was changed, try again shortly');
     const view = { id, defaultLeaseTtlSeconds: systemLeaseTtlSeconds, maxLeaseTtlSeconds: systemLeaseTtlSeconds };
-    const system = createSystemView(host, { scope: readScope(host, getMountNamespace(id)), view });
+    const system = createSystemView(runtime, { scope: readScope(runtime, getMountNamespace(id)), view });
     const file = catalog.requireBackendFile(settings.class, settings.plugin);
     const trial = tryBackend(file, settings, system, this.#closing.signal);
     this.#trials.set(trial, tenant);

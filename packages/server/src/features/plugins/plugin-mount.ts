@@ -7,7 +7,7 @@ import { findMountById, findRecentlyDisabledMount, readMountTable } from '@locks
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, listEnclosingTenants, type Scope } from '../../request/scope.ts';
 
 /** A mount that an external plugin serves. */
@@ -30,10 +30,10 @@ export interface StopReason {
 type HostState = Pick<StateReader, 'state'>;
 
 /** Also finds a recently disabled mount, whose last leases may still have to be revoked. */
-export function findPluginMount(host: HostState, id: MountId): PluginMount | undefined {
-  const scope = findScope(host, getMountNamespace(id));
+export function findPluginMount(runtime: HostState, id: MountId): PluginMount | undefined {
+  const scope = findScope(runtime, getMountNamespace(id));
   if (scope === undefined) return undefined;
-  const system = host.state(scope.mounts.system);
+  const system = runtime.state(scope.mounts.system);
   const entry = findMountById(system, id) ?? findRecentlyDisabledMount(system, id);
   if (entry?.plugin === undefined) return undefined;
   const isDisabled = readMountTable(system).byId.get(id)?.isClosing ?? true;
@@ -42,26 +42,26 @@ export function findPluginMount(host: HostState, id: MountId): PluginMount | und
 
 /** Returns undefined if the leader should run an instance for the mount. */
 export function findStopReason(
-  host: HostState & Pick<StateReader, 'areExternalCallsAllowed'>,
+  runtime: HostState & Pick<StateReader, 'areExternalCallsAllowed'>,
   { view, plugin, scope, isDisabled }: PluginMount,
 ): StopReason | undefined {
   const stop = (message: string, allowsRevocation = false): StopReason => ({ message, allowsRevocation });
   if (awaitsTakeOver(view.options))
     return stop('the mount is a copy that awaits its take-over; see lockstep import vault --raw --take-over');
   // A plugin's own timers change external systems, so even a promotion's partial pause stops it.
-  if (!host.areExternalCallsAllowed())
+  if (!runtime.areExternalCallsAllowed())
     return stop('a restore, recovery or promotion has paused changes to other systems; run lockstep lease resume');
-  if (!isPluginAllowed(host, scope, plugin.name))
+  if (!isPluginAllowed(runtime, scope, plugin.name))
     return stop(`the namespace may not use the plugin "${plugin.name}"; see sys/config/namespace-access`);
   if (isDisabled) return stop('the mount is disabled', true);
-  const records = listEnclosingTenants(scope).map((id) => readNamespace(host.state(clusterMounts.namespace), id));
+  const records = listEnclosingTenants(scope).map((id) => readNamespace(runtime.state(clusterMounts.namespace), id));
   if (records.some((record) => record?.deletion !== undefined)) return stop('the namespace is being deleted', true);
   return records.some((record) => record?.lock !== undefined) ? stop('the namespace is locked', true) : undefined;
 }
 
-export function isPluginAllowed(host: HostState, namespace: NamespaceView, name: string): boolean {
+export function isPluginAllowed(runtime: HostState, namespace: NamespaceView, name: string): boolean {
   if (namespace.id === rootNamespace) return true;
-  return resolveAccess(host.state(clusterMounts.namespace), namespace).plugins.includes(name);
+  return resolveAccess(runtime.state(clusterMounts.namespace), namespace).plugins.includes(name);
 }
 
 /** Returns the mount's path from the root namespace. */

@@ -8,7 +8,7 @@ import type { PluginOperation } from '@lockstep/plugin-host/backend';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Attempt, Outcome, RequestContext } from '../../request/admitted-request.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { decideAndCommit } from '../../request/pipeline/4-commit/decide-and-commit.ts';
 import { getLeaseOwner } from '../../request/pipeline/4-commit/issued-credentials.ts';
 import { consumeTokenUse } from '../../request/pipeline/4-commit/token-uses.ts';
@@ -26,13 +26,13 @@ interface PublicAnswer {
 
 /** The steps of the request pipeline for a plugin's path. They run on the node that received the request. */
 export class PluginRequests {
-  readonly #host: Host;
+  readonly #runtime: Runtime;
   readonly #send: InstanceCaller;
   /** A login whose transaction conflicts is decided again, but the plugin must not see it twice. */
   readonly #answers = new WeakMap<ApiRequest, PublicAnswer>();
 
-  constructor(host: Host, send: InstanceCaller) {
-    this.#host = host;
+  constructor(runtime: Runtime, send: InstanceCaller) {
+    this.#runtime = runtime;
     this.#send = send;
   }
 
@@ -41,7 +41,7 @@ export class PluginRequests {
     const { request, admitted } = context;
     if (request.idempotencyKey !== undefined) {
       // The client repeats the request without the key, so this one must not spend a use of its token.
-      this.#host.chargedRequests.add(request);
+      this.#runtime.chargedRequests.add(request);
       const message = 'an idempotency key cannot be honoured by a plugin: leave the key out';
       throw new LockstepError('invalid-input', message, { field: 'idempotency-key' });
     }
@@ -60,26 +60,26 @@ export class PluginRequests {
     attempt.admitted.route.isPublic ? this.#servePublic(attempt) : this.#serveAuthorized(attempt);
 
   async #serveAuthorized(context: RequestContext): Promise<Outcome> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const { request, admitted, deadline } = context;
     // The use is spent first, because nothing can undo the plugin's work.
-    if (admitted.token !== undefined) await consumeTokenUse(host, admitted.token, deadline);
-    host.chargedRequests.add(request);
+    if (admitted.token !== undefined) await consumeTokenUse(runtime, admitted.token, deadline);
+    runtime.chargedRequests.add(request);
     const answer = await this.#handle(context, getOperation(context));
     if (answer.kind === 'error') throw toLockstepError(answer);
     if (answer.kind === 'response' && answer.auth !== undefined)
       throw new LockstepError('internal', 'the plugin returned a login on a path that requires a token');
     const leaseId = answer.kind === 'response' ? answer.leaseId : undefined;
     if (leaseId === undefined) return this.#complete(context, answer);
-    await host.confirmRead(deadline).catch(throwUnknownOutcome);
-    const leased = readLease(host.state(admitted.scope.mounts.lease), leaseId);
+    await runtime.confirmRead(deadline).catch(throwUnknownOutcome);
+    const leased = readLease(runtime.state(admitted.scope.mounts.lease), leaseId);
     try {
-      await revalidateRequest(host, context, leaseId);
+      await revalidateRequest(runtime, context, leaseId);
       const lease = leased && { id: leaseId, ttlSeconds: leased.ttlSeconds, isRenewable: leased.isRenewable };
       const outcome = this.#complete(context, answer);
       return { ...outcome, reply: { ...outcome.reply, ...(lease && { lease }) }, leased };
     } catch (error) {
-      if (leased !== undefined) host.revokeInBackground(leased);
+      if (leased !== undefined) runtime.revokeInBackground(leased);
       throw error;
     }
   }
@@ -112,7 +112,7 @@ export class PluginRequests {
       [...Object.values(sent.data), ...Object.values(sent.headers ?? {}).flat()].entries(),
     );
     const route = { ...admitted.route, handle: async (call: Call) => decide(call) };
-    const outcome = await decideAndCommit(this.#host, {
+    const outcome = await decideAndCommit(this.#runtime, {
       ...committed,
       admitted: { ...committed.admitted, route, fields },
     });
@@ -158,7 +158,7 @@ export class PluginRequests {
   }
 
   #readMount({ admitted: { scope, mount } }: RequestContext): Pick<MountRecord, 'requestHeaders' | 'responseHeaders'> {
-    return readMountTable(this.#host.state(scope.mounts.system)).byId.get(mount.view.id) ?? mountDefaults;
+    return readMountTable(this.#runtime.state(scope.mounts.system)).byId.get(mount.view.id) ?? mountDefaults;
   }
 }
 

@@ -20,7 +20,7 @@ import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { version as ownVersion } from '../../version.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
@@ -47,7 +47,7 @@ const registration = {
 };
 
 /** Returns the `sys/plugins` routes, which manage the catalog, followed by `others`. */
-export function pluginRoutes(host: HostState, plugins: PluginCatalog, others: readonly Route<SystemFact>[]): Engine {
+export function pluginRoutes(runtime: HostState, plugins: PluginCatalog, others: readonly Route<SystemFact>[]): Engine {
   return defineEngine<SystemFact>({
     kind: 'plugins',
     description: 'plugin catalog',
@@ -59,7 +59,7 @@ export function pluginRoutes(host: HostState, plugins: PluginCatalog, others: re
         'plugins are local files, and run without a container',
       ),
     ],
-    routes: [...readRoutes(plugins), ...writeRoutes(host, plugins), ...others],
+    routes: [...readRoutes(plugins), ...writeRoutes(runtime, plugins), ...others],
     apply: () => {
       throw new Error('invariant broken: facts of plugins are applied by the system’s mount');
     },
@@ -108,7 +108,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   ];
 }
 
-function writeRoutes(host: HostState, plugins: PluginCatalog): readonly Route<SystemFact>[] {
+function writeRoutes(runtime: HostState, plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
     route({
       operation: 'write',
@@ -124,7 +124,7 @@ function writeRoutes(host: HostState, plugins: PluginCatalog): readonly Route<Sy
       summary: 'Remove a plugin from the catalog',
       needsSudo: true,
       fields: pluginFields,
-      handle: (call, fields) => deregister(host, call, fields),
+      handle: (call, fields) => deregister(runtime, call, fields),
     }),
   ];
 }
@@ -178,7 +178,7 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
 }
 
 /** As in Vault, a plugin can be removed while it is mounted, and removing an absent entry succeeds. */
-function deregister(host: HostState, call: Call, fields: FieldValues<typeof pluginFields>): Decision<SystemFact> {
+function deregister(runtime: HostState, call: Call, fields: FieldValues<typeof pluginFields>): Decision<SystemFact> {
   const { name } = fields;
   const [engineClass, version] = [getEngineClass(requireType(fields.type)), canonicalizeVersion(fields.version)];
   const isRemoved = (one: Pick<RegisteredPlugin, 'name' | 'version' | 'engineClass'>): boolean =>
@@ -191,7 +191,7 @@ function deregister(host: HostState, call: Call, fields: FieldValues<typeof plug
     const known = versions.map((one) => one || 'an unversioned entry').join(', ');
     return { reply: { warnings: [`nothing was removed: the catalog has ${known} of "${name}"; specify the version`] } };
   }
-  const warnings = listPluginMounts(host)
+  const warnings = listPluginMounts(runtime)
     .filter((mount) => !mount.isDisabled && isRemoved({ ...mount.plugin, engineClass: mount.class }))
     .map((mount) => `"${getFullPath(mount)}" uses the removed plugin, and cannot start again until it is registered`);
   return {

@@ -71,7 +71,7 @@ function addReloadId(call: Call, given: string, decision: Decision<SystemFact>):
 function reloadPlugin(starter: PluginStarter, call: Call, name: string): Promise<Decision<SystemFact>> {
   if (!readPlugins(call.state).some(({ registered }) => registered.name === name))
     reject(`plugin not found in the catalog: "${name}"`);
-  const affected = listPluginMounts(starter.host).filter((mount) => mount.plugin.name === name && !mount.isDisabled);
+  const affected = listPluginMounts(starter.runtime).filter((mount) => mount.plugin.name === name && !mount.isDisabled);
   return restartAfter(starter, affected, [{ type: 'pluginReloaded', name }]);
 }
 
@@ -82,7 +82,7 @@ function reloadMounts(starter: PluginStarter, call: Call, paths: readonly string
     (path) => {
       const record = byPath.get(path) ?? reject(`cannot fetch mount entry on "${path}"`);
       return (
-        findPluginMount(starter.host, MountId(record.id)) ??
+        findPluginMount(starter.runtime, MountId(record.id)) ??
         reject(`"${path}" cannot be reloaded: its engine is built in`)
       );
     },

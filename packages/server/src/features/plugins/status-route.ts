@@ -5,8 +5,8 @@ import type { Consensus } from '@lockstep/core/port';
 import { pluginFactVersion } from '@lockstep/engine-system/mount-plugin';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { readRunningPlugin } from '../../apply/plugins/records.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
-import { formatFailedNode, type MemberQueries } from '../cluster/member-queries.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
+import { formatFailedNode, type MemberQueries } from '../../background/member-queries.ts';
 import { binaryCheckTimeoutMs } from './limits.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import type { InstanceStatus } from './mount-supervisor.ts';
@@ -15,7 +15,7 @@ import type { PluginInstances } from './plugin-instances.ts';
 import { getFullPath, type PluginMount } from './plugin-mount.ts';
 
 interface StatusSource {
-  readonly host: LogWriter;
+  readonly runtime: LogWriter;
   readonly consensus: Pick<Consensus, 'status' | 'callMember'>;
   readonly memberQueries: MemberQueries;
   readonly catalog: PluginCatalog;
@@ -31,7 +31,7 @@ interface NodeReport {
 }
 
 export function createStatusRoute(source: StatusSource): Route<never> {
-  const { host, consensus } = source;
+  const { runtime, consensus } = source;
   const query = source.memberQueries.define<object, NodeReport>(consensus, {
     topic: 'plugin-status',
     since: pluginFactVersion,
@@ -44,12 +44,12 @@ export function createStatusRoute(source: StatusSource): Route<never> {
     summary: 'Read the state of each mounted plugin, and the binaries that each node lacks',
     fields: {},
     handle: async (call) => {
-      const mounts = listPluginMounts(host);
+      const mounts = listPluginMounts(runtime);
       const outcomes = mounts.length === 0 ? [] : await query(consensus.status().members, () => ({}), call.signal);
       const reports = outcomes.filter((outcome) => outcome.kind === 'report');
       const instances = new Map(reports.flatMap((report) => Object.entries(report.instances)));
       const data = {
-        mounts: mounts.map((mount) => formatMount(host, mount, instances.get(mount.view.id))),
+        mounts: mounts.map((mount) => formatMount(runtime, mount, instances.get(mount.view.id))),
         nodes: reports.map(({ node, missing }) => ({ id: String(node.node), name: node.name, missing })),
         failed_nodes: outcomes.filter((outcome) => outcome.kind === 'refused').map(formatFailedNode),
       };
@@ -58,8 +58,8 @@ export function createStatusRoute(source: StatusSource): Route<never> {
   });
 }
 
-function formatMount(host: LogWriter, mount: PluginMount, status: InstanceStatus | undefined): JsonObject {
-  const running = readRunningPlugin(host.state(mount.view.id));
+function formatMount(runtime: LogWriter, mount: PluginMount, status: InstanceStatus | undefined): JsonObject {
+  const running = readRunningPlugin(runtime.state(mount.view.id));
   return {
     path: getFullPath(mount),
     type: mount.class,
@@ -73,9 +73,9 @@ function formatMount(host: LogWriter, mount: PluginMount, status: InstanceStatus
   };
 }
 
-async function buildReport({ host, consensus, catalog, instances }: StatusSource): Promise<NodeReport> {
-  await host.confirmRead(performance.now() + binaryCheckTimeoutMs);
-  const mounts = listPluginMounts(host);
+async function buildReport({ runtime, consensus, catalog, instances }: StatusSource): Promise<NodeReport> {
+  await runtime.confirmRead(performance.now() + binaryCheckTimeoutMs);
+  const mounts = listPluginMounts(runtime);
   const missing: JsonObject[] = [];
   const byBinary = new Map(
     mounts.map((mount) => [`${mount.class} ${mount.plugin.name} ${mount.plugin.version}`, mount]),

@@ -6,14 +6,14 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginEntity, PluginGroup, StringMap, SystemView } from '@lockstep/plugin-host/backend';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
 import { readIdentity } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { findPluginMount, type PluginMount } from './plugin-mount.ts';
 
 type Pairs = Identity['entity']['metadata'];
 
 /** Returns what a plugin may ask about its mount and namespace. */
 export function createSystemView(
-  host: Pick<Host, 'state' | 'clusterId' | 'random'>,
+  runtime: Pick<Runtime, 'state' | 'clusterId' | 'random'>,
   {
     scope,
     view,
@@ -28,7 +28,7 @@ export function createSystemView(
     metadata: toStringMap(metadata),
   });
   const toEntity = ({ entity, readAliases }: Identity): PluginEntity => {
-    const { mounts } = readMountTable(host.state(scope.mounts.system));
+    const { mounts } = readMountTable(runtime.state(scope.mounts.system));
     const aliases = readAliases().map(({ id, name, mountAccessor, metadata, customMetadata }) => {
       const mount = mounts.find(({ accessor }) => accessor === mountAccessor);
       const maps = { metadata: toStringMap(metadata), customMetadata: toStringMap(customMetadata) };
@@ -38,17 +38,17 @@ export function createSystemView(
   };
   return {
     getLeaseTtls: () => {
-      const tuned = findPluginMount(host, view.id)?.view ?? view;
+      const tuned = findPluginMount(runtime, view.id)?.view ?? view;
       return { defaultSeconds: tuned.defaultLeaseTtlSeconds, maxSeconds: tuned.maxLeaseTtlSeconds };
     },
-    getCluster: () => ({ id: host.clusterId, name: `lockstep-${host.clusterId.slice(0, 8)}` }),
+    getCluster: () => ({ id: runtime.clusterId, name: `lockstep-${runtime.clusterId.slice(0, 8)}` }),
     findEntity: async (entityId) => {
-      const identity = readIdentity(host, scope, entityId);
+      const identity = readIdentity(runtime, scope, entityId);
       return identity && toEntity(identity);
     },
-    listGroups: async (entityId) => readIdentity(host, scope, entityId)?.groups.map(toGroup) ?? [],
+    listGroups: async (entityId) => readIdentity(runtime, scope, entityId)?.groups.map(toGroup) ?? [],
     generatePassword: async (name) =>
-      generatePassword(host.random, loadPasswordPolicy(host.state(scope.mounts.policy), name)),
+      generatePassword(runtime.random, loadPasswordPolicy(runtime.state(scope.mounts.policy), name)),
   };
 }
 

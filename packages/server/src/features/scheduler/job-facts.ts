@@ -11,7 +11,7 @@ import {
 } from '../../apply/facts.generated.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { jobErrorLengthMax, jobRetryMsMax } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 
 type Versioned = Pick<LogWriter, 'factVersion'>;
 
@@ -19,25 +19,25 @@ export function buildHostFact({ factVersion }: Versioned, fact: HostFact): FactR
   return { mount: internalMountId, factVersion, fact: hostFacts.encode(fact) };
 }
 
-export const buildDoneFact = (host: Versioned, job: JobCompleted): FactRecord =>
-  buildHostFact(host, { type: 'jobCompleted', ...job });
+export const buildDoneFact = (runtime: Versioned, job: JobCompleted): FactRecord =>
+  buildHostFact(runtime, { type: 'jobCompleted', ...job });
 
 /** Returns the fact that sets a job's time, or none before fact version 6. */
 export function buildScheduleFacts(
-  host: Versioned,
+  runtime: Versioned,
   { mount, key }: ScheduledJobId,
   atMs: number,
 ): readonly FactRecord[] {
-  return host.factVersion < 6 ? [] : [buildHostFact(host, { type: 'jobScheduled', mount, key, atMs })];
+  return runtime.factVersion < 6 ? [] : [buildHostFact(runtime, { type: 'jobScheduled', mount, key, atMs })];
 }
 
 /** Returns the record of a job's consecutive failures. If there are none, it has 0 attempts and starts at `nowMs`. */
 export function readFailures(
-  host: Pick<LogWriter, 'state'>,
+  runtime: Pick<LogWriter, 'state'>,
   { mount, key }: ScheduledJobId,
   nowMs: number,
 ): JobDeferred {
-  const stored = host.state(internalMountId).get(jobRetryStorageKey({ mount, key }));
+  const stored = runtime.state(internalMountId).get(jobRetryStorageKey({ mount, key }));
   return stored === undefined
     ? { ...jobDeferredCodec.initial, mount, key, firstMs: nowMs }
     : jobDeferredCodec.decode(stored);

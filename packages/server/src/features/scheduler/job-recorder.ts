@@ -5,7 +5,7 @@ import { jobRunTimeStorageKey, type ScheduledJobId } from '@lockstep/storage/sch
 import type { JobDeferred } from '../../apply/facts.generated.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { jobDeadlineMs } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { buildHostFact } from './job-facts.ts';
 
 /**
@@ -14,12 +14,12 @@ import { buildHostFact } from './job-facts.ts';
  * transaction with an unknown outcome.
  */
 export class JobRecorder {
-  readonly #host: LogWriter;
+  readonly #runtime: LogWriter;
   readonly #key: string;
   #version: number;
 
-  constructor(host: LogWriter, job: ScheduledJobId) {
-    this.#host = host;
+  constructor(runtime: LogWriter, job: ScheduledJobId) {
+    this.#runtime = runtime;
     this.#key = jobRunTimeStorageKey(job);
     this.#version = this.#readVersion();
   }
@@ -32,14 +32,14 @@ export class JobRecorder {
   /** Records a step of the run, whose facts may set the timer. */
   readonly recordFacts: LogWriter['recordFacts'] = async (changes, deadline) => {
     const wasUnchanged = this.#readVersion() === this.#version;
-    const results = await this.#host.recordFacts(changes, deadline);
+    const results = await this.#runtime.recordFacts(changes, deadline);
     if (wasUnchanged) this.#version = this.#readVersion();
     return results;
   };
 
   /** Records a deferral and `others`, unless the job has a newer time. Uses a new deadline, because the run's may have passed. */
   async defer(deferral: JobDeferred, decidedMs: TimeMs, others: readonly FactRecord[] = []): Promise<void> {
-    const facts = [buildHostFact(this.#host, { type: 'jobDeferred', ...deferral }), ...others];
+    const facts = [buildHostFact(this.#runtime, { type: 'jobDeferred', ...deferral }), ...others];
     try {
       await this.recordFacts({ facts, expects: [this.timerUnchanged], decidedMs }, performance.now() + jobDeadlineMs);
     } catch (error) {
@@ -48,6 +48,6 @@ export class JobRecorder {
   }
 
   #readVersion(): number {
-    return this.#host.state(internalMountId).version(this.#key);
+    return this.#runtime.state(internalMountId).version(this.#key);
   }
 }

@@ -12,13 +12,13 @@ import { getJobRunTime, type ScheduledJobId } from '@lockstep/storage/schedule-i
 import { findDeferral } from '../../apply/job-delays.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
 import { rotationRecordsPerPageMax, rotationRecordsPerReadMax } from '../../limits.ts';
-import type { MountRouter } from '../../request/host-interfaces.ts';
+import type { MountRouter } from '../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { findScope, isNamespaceLive, rootScope, type Scope } from '../../request/scope.ts';
 
 interface RotationContext {
-  readonly host: MountRouter;
+  readonly runtime: MountRouter;
   readonly sealController: Pick<SealController, 'barrier'>;
 }
 
@@ -53,9 +53,9 @@ export async function listOverdueRotations(
   if (from === '') report('sys/key-status', getKeyringDueMs(node), () => "see keyring-not-rotated in the leader's log");
   const start = Buffer.from(from, 'base64url').toString().split('\n');
   let count = 0;
-  for await (const { position, rotation } of examineNamespaces(node.host, start)) {
+  for await (const { position, rotation } of examineNamespaces(node.runtime, start)) {
     if (++count > limit) return { data: { rotations, next: Buffer.from(position.join('\n')).toString('base64url') } };
-    if (rotation !== undefined) report(rotation.path, rotation.dueMs, () => describeDelay(node.host, rotation.job));
+    if (rotation !== undefined) report(rotation.path, rotation.dueMs, () => describeDelay(node.runtime, rotation.job));
   }
   return { data: { rotations, next: '' } };
 }
@@ -68,37 +68,38 @@ function getKeyringDueMs({ sealController: { barrier } }: RotationContext): numb
   return isEnabled && intervalSeconds > 0 ? createdMs + intervalSeconds * 1_000 : Infinity;
 }
 
-function describeDelay(host: MountRouter, job: ScheduledJobId): string {
-  const state = host.state(internalMountId);
+function describeDelay(runtime: MountRouter, job: ScheduledJobId): string {
+  const state = runtime.state(internalMountId);
   if (getJobRunTime(state, job) === undefined) return 'no attempt is scheduled';
-  const isExternal = findEngineForScheduledJob(host, job.mount)?.engine.isSelfContained !== true;
-  if (isExternal && !host.areExternalCallsAllowed()) return 'it is paused until an operator runs lockstep lease resume';
+  const isExternal = findEngineForScheduledJob(runtime, job.mount)?.engine.isSelfContained !== true;
+  if (isExternal && !runtime.areExternalCallsAllowed())
+    return 'it is paused until an operator runs lockstep lease resume';
   return findDeferral(state, job)?.cause ?? 'the leader has not completed it yet';
 }
 
-async function* examineNamespaces(host: MountRouter, start: readonly string[]): AsyncGenerator<Examined> {
+async function* examineNamespaces(runtime: MountRouter, start: readonly string[]): AsyncGenerator<Examined> {
   const [first = '', ...rest] = start;
-  if (first === '') yield* examineMounts(host, rootScope, ['', ...rest]);
+  if (first === '') yield* examineMounts(runtime, rootScope, ['', ...rest]);
   const prefix = namespaceRecordKey('');
-  for await (const key of iterateKeys(host.state(clusterMounts.namespace), prefix, prefix + first)) {
+  for await (const key of iterateKeys(runtime.state(clusterMounts.namespace), prefix, prefix + first)) {
     const id = NamespaceId(key.slice(prefix.length));
-    const scope = isNamespaceLive(host, id) ? findScope(host, id) : undefined;
+    const scope = isNamespaceLive(runtime, id) ? findScope(runtime, id) : undefined;
     if (scope === undefined) yield { position: [id] };
-    else yield* examineMounts(host, scope, id === first ? start : [id]);
+    else yield* examineMounts(runtime, scope, id === first ? start : [id]);
   }
 }
 
-async function* examineMounts(host: MountRouter, scope: Scope, start: readonly string[]): AsyncGenerator<Examined> {
+async function* examineMounts(runtime: MountRouter, scope: Scope, start: readonly string[]): AsyncGenerator<Examined> {
   const [namespace = '', firstMount = '', firstKey = ''] = start;
-  const builtIn = host.features.mounts.filter(({ engine }) => engine.timers?.some((rule) => rule.rotationPath));
-  const mounted = readMountTable(host.state(scope.mounts.system)).mounts.filter(({ isClosing }) => !isClosing);
+  const builtIn = runtime.features.mounts.filter(({ engine }) => engine.timers?.some((rule) => rule.rotationPath));
+  const mounted = readMountTable(runtime.state(scope.mounts.system)).mounts.filter(({ isClosing }) => !isClosing);
   const ids = new Set([...builtIn.map(({ id }) => getMountInNamespace(id, scope.id)), ...mounted.map(({ id }) => id)]);
   for (const id of [...ids].filter((each) => each >= firstMount).sort()) {
     const from = id === firstMount ? firstKey : '';
     if (from === '') yield { position: [namespace, id] };
-    const mount = findEngineForScheduledJob(host, id);
+    const mount = findEngineForScheduledJob(runtime, id);
     if (mount === undefined) continue;
-    const [state, rules] = [host.state(mount.view.id), mount.engine.timers ?? []];
+    const [state, rules] = [runtime.state(mount.view.id), mount.engine.timers ?? []];
     const firstRule = rules.findIndex(({ prefix }) => from.startsWith(prefix));
     for (const { prefix, findDueMs, rotationPath } of rules.slice(Math.max(0, firstRule))) {
       if (findDueMs === undefined || rotationPath === undefined) continue;

@@ -15,7 +15,7 @@ import {
   jobsPerExternalSystemMax,
   sharedExternalJobSlots,
 } from '../../limits.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { areRequestedCallsAllowed, mayEndLease } from '../../apply/external-calls.ts';
@@ -31,7 +31,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import { type DueJob, getJobRunTime, listDueJobs } from '@lockstep/storage/schedule-index';
 import { isClusterFailure } from '../../telemetry/job-failures.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { findScope } from '../../request/scope.ts';
 import { JobRecorder } from './job-recorder.ts';
 
@@ -52,7 +52,7 @@ interface LeaseRun extends JobContext {
  * exponential backoff.
  */
 export class ScheduledJobWorker {
-  readonly #host: EngineRunner & Pick<Host, 'jobFailures'>;
+  readonly #runtime: EngineRunner & Pick<Runtime, 'jobFailures'>;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
   readonly #onRemoved: RemovalListener;
@@ -78,19 +78,19 @@ export class ScheduledJobWorker {
   #failedCount = 0;
 
   constructor(options: {
-    readonly host: EngineRunner & Pick<Host, 'jobFailures'>;
+    readonly runtime: EngineRunner & Pick<Runtime, 'jobFailures'>;
     /** Returns true if this node is the leader and is unsealed. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;
     readonly onRemoved: RemovalListener;
     readonly log: Logger;
   }) {
-    this.#host = options.host;
+    this.#runtime = options.runtime;
     this.#shouldRun = options.shouldRun;
     this.#onFault = options.onFault;
     this.#onRemoved = options.onRemoved;
     this.#log = options.log;
-    this.#timers = new TimerRunner(options.host, options.log, this.#closing.signal);
+    this.#timers = new TimerRunner(options.runtime, options.log, this.#closing.signal);
     const onDrained = (): void => {
       if (this.#wasQueueFull) this.#scheduleScan(0);
     };
@@ -144,9 +144,9 @@ export class ScheduledJobWorker {
     this.#cursor = '';
     if (!this.#shouldRun()) return;
     try {
-      const now = await this.#host.confirmRead(performance.now() + jobDeadlineMs);
+      const now = await this.#runtime.confirmRead(performance.now() + jobDeadlineMs);
       this.#lastScanMs = now;
-      const keys = await listDueJobs(this.#host.state(internalMountId), {
+      const keys = await listDueJobs(this.#runtime.state(internalMountId), {
         nowMs: now,
         from,
         limit: scheduledJobsPerScanMax,
@@ -158,11 +158,11 @@ export class ScheduledJobWorker {
           if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
         } catch (error) {
           if (isClusterFailure(error)) throw error;
-          this.#host.jobFailures.add(`the scheduling of a job of the mount with the ID ${due.mount}`, error);
+          this.#runtime.jobFailures.add(`the scheduling of a job of the mount with the ID ${due.mount}`, error);
         }
       }
       for (const [mount, leases] of leasesByMount)
-        this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#host, mount) }, leases, (batch) =>
+        this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#runtime, mount) }, leases, (batch) =>
           this.#runLeaseBatch(batch, now),
         );
       if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
@@ -177,23 +177,23 @@ export class ScheduledJobWorker {
    * can be revoked in a batch is added to `leasesByMount` instead.
    */
   #enqueue(due: DueJob, now: TimeMs, leasesByMount: Map<string, DueJob[]>): boolean {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const { key } = due;
     const isLease = isLeaseMount(due.mount);
     if (isLease && this.#leaseBatcher.has(key)) return true;
-    const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    const lease = isLease ? readLease(runtime.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
-    if (isLease && lease === undefined && getJobRunTime(host.state(internalMountId), due) === undefined) return true;
+    if (isLease && lease === undefined && getJobRunTime(runtime.state(internalMountId), due) === undefined) return true;
     // A paused lease must not take the place of another in its queue.
-    if (lease !== undefined && !mayEndLease(host, lease)) return true;
+    if (lease !== undefined && !mayEndLease(runtime, lease)) return true;
     const mountId = lease?.mount ?? due.mount;
-    const mount = findEngineForScheduledJob(host, mountId);
+    const mount = findEngineForScheduledJob(runtime, mountId);
     const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
-    const system = mount?.engine.externalSystem?.(job, host.state(mount.view.id));
+    const system = mount?.engine.externalSystem?.(job, runtime.state(mount.view.id));
     const work = {
       name: `${due.mount}/${key}`,
       group: `${mountId}/${system ?? ''}`,
-      tenant: findTenant(host, due.mount),
+      tenant: findTenant(runtime, due.mount),
       run: () => this.#runJob(due, now),
     };
     if (mount?.engine.isSelfContained !== true) return this.#externalQueue.add(work);
@@ -211,7 +211,7 @@ export class ScheduledJobWorker {
     // scan.
     if (!this.#shouldRun()) return;
     try {
-      if (!areRequestedCallsAllowed(this.#host)) return;
+      if (!areRequestedCallsAllowed(this.#runtime)) return;
       await this.#endLeases(batch, this.#createJobContext(now));
       this.#doneCount += batch.length;
     } catch {
@@ -231,32 +231,32 @@ export class ScheduledJobWorker {
       expects.push(leaseUnchanged);
       if (lease === undefined) continue;
       reports.push(this.#prepareRemovalReport(lease, due));
-      facts.push(...(await revokeCredential(this.#host, { lease, ...context })).facts);
+      facts.push(...(await revokeCredential(this.#runtime, { lease, ...context })).facts);
     }
-    await this.#host.recordFacts({ facts, expects }, context.deadline);
+    await this.#runtime.recordFacts({ facts, expects }, context.deadline);
     for (const report of reports) report();
   }
 
   /** Returns the function to call once the lease is removed. */
   #prepareRemovalReport(lease: Lease, { atMs }: DueJob): () => void {
-    const mount = findEngineForScheduledJob(this.#host, lease.mount);
+    const mount = findEngineForScheduledJob(this.#runtime, lease.mount);
     if (mount === undefined) return () => undefined;
     const { id } = mount.view;
-    const group = getLeaseIssuanceGroup({ id, engine: mount.engine, state: this.#host.state(id) }, lease.payload);
+    const group = getLeaseIssuanceGroup({ id, engine: mount.engine, state: this.#runtime.state(id) }, lease.payload);
     return () => this.#onRemoved(group, 1, this.#lastScanMs - atMs);
   }
 
   #readEndedLease(due: DueJob, now: TimeMs): LeaseJob {
     const { mount, key } = due;
-    const state = this.#host.state(mount);
+    const state = this.#runtime.state(mount);
     const lease = readLease(state, key.slice(leasePrefix.length));
     const isValid = lease !== undefined && !lease.isRevoking && lease.expiresMs > now;
     return {
       lease: isValid ? undefined : lease,
       leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },
       completion: [
-        buildDoneFact(this.#host, due),
-        ...(isValid ? buildScheduleFacts(this.#host, due, lease.expiresMs) : []),
+        buildDoneFact(this.#runtime, due),
+        ...(isValid ? buildScheduleFacts(this.#runtime, due, lease.expiresMs) : []),
       ],
     };
   }
@@ -267,7 +267,7 @@ export class ScheduledJobWorker {
   }
 
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
-    const context = { ...this.#createJobContext(now), recorder: new JobRecorder(this.#host, due) };
+    const context = { ...this.#createJobContext(now), recorder: new JobRecorder(this.#runtime, due) };
     try {
       await (isLeaseMount(due.mount) ? this.#endLease(due, context) : this.#runTimer(due, context));
       this.#doneCount++;
@@ -288,19 +288,19 @@ export class ScheduledJobWorker {
   }
 
   async #endLease(due: DueJob, context: LeaseRun): Promise<void> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const { mount } = due;
     const { lease, leaseUnchanged, completion } = this.#readEndedLease(due, context.now);
     if (lease === undefined) return void (await this.#recordIf(leaseUnchanged, completion, context));
-    if (!mayEndLease(host, lease)) return;
+    if (!mayEndLease(runtime, lease)) return;
     const isExternal =
-      findMountedEngine(host.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
+      findMountedEngine(runtime.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
     const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
-    const endingFact = { mount, factVersion: host.factVersion, fact: ending };
+    const endingFact = { mount, factVersion: runtime.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
     const reportRemoval = this.#prepareRemovalReport(lease, due);
-    const facts = [...completion, ...(await revokeCredential(host, { lease, ...context })).facts];
-    if (isExternal) await host.recordFacts({ facts, expects: [] }, context.deadline);
+    const facts = [...completion, ...(await revokeCredential(runtime, { lease, ...context })).facts];
+    if (isExternal) await runtime.recordFacts({ facts, expects: [] }, context.deadline);
     else if (!(await this.#recordIf(leaseUnchanged, facts, context))) return;
     reportRemoval();
   }
@@ -324,26 +324,26 @@ export class ScheduledJobWorker {
   }
 
   async #runTimer(due: DueJob, context: JobContext): Promise<void> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     const id = `${due.mount}/${due.key}`;
     const nextMs = await this.#timers.run(due, context).catch((error: unknown) => {
       // Engines report the failures of external systems. `outcome-unknown` includes a fact that cannot be applied.
       if (error instanceof LockstepError && !['too-large', 'internal', 'outcome-unknown'].includes(error.code))
         throw error;
-      const view = findEngineForScheduledJob(host, due.mount)?.view;
-      const path = view === undefined ? due.mount : (findScope(host, view.namespace)?.path ?? '') + view.path;
-      if (!this.#closing.signal.aborted) host.jobFailures.add(`a scheduled job of ${path}`, error, id);
+      const view = findEngineForScheduledJob(runtime, due.mount)?.view;
+      const path = view === undefined ? due.mount : (findScope(runtime, view.namespace)?.path ?? '') + view.path;
+      if (!this.#closing.signal.aborted) runtime.jobFailures.add(`a scheduled job of ${path}`, error, id);
       throw error;
     });
-    host.jobFailures.clear(id);
+    runtime.jobFailures.clear(id);
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
     if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
   }
 
   async #deferRevocation(due: DueJob, { now, recorder }: LeaseRun, error: unknown): Promise<void> {
-    const host = this.#host;
-    const failures = addFailure(readFailures(host, due, now), error, now);
-    const stuck = buildStuckLeaseEventFacts(host, due.mount, due.key.slice(leasePrefix.length), failures.attempts);
+    const runtime = this.#runtime;
+    const failures = addFailure(readFailures(runtime, due, now), error, now);
+    const stuck = buildStuckLeaseEventFacts(runtime, due.mount, due.key.slice(leasePrefix.length), failures.attempts);
     await recorder.defer(failures, now, stuck);
   }
 }

@@ -10,7 +10,7 @@ import type { JobDeferred } from '../../apply/facts.generated.ts';
 import { getStandbyCheckKey, parseStandbyCheckKey, type StandbyCondition } from '../../apply/job-delays.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { jobDeadlineMs } from '../../limits.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { findScope, listRateQuotas } from '../../request/scope.ts';
@@ -39,13 +39,13 @@ interface TimerRun extends JobContext {
 
 /** Runs the timers of engines and the standby checks. It applies the backoff, and the rules of each `TimerClass`. */
 export class TimerRunner {
-  readonly #host: EngineRunner;
+  readonly #runtime: EngineRunner;
   readonly #log: Logger;
   readonly #closing: AbortSignal;
   readonly #quotas = new TimerQuotas();
 
-  constructor(host: EngineRunner, log: Logger, closing: AbortSignal) {
-    this.#host = host;
+  constructor(runtime: EngineRunner, log: Logger, closing: AbortSignal) {
+    this.#runtime = runtime;
     this.#log = log;
     this.#closing = closing;
   }
@@ -57,18 +57,18 @@ export class TimerRunner {
    * @throws The timer's error, unless the timer only awaits the standby region.
    */
   async run(due: DueJob, context: JobContext): Promise<number | undefined> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     // The timer was changed after the scan.
     if (this.#getRunTime(due) !== due.atMs) return undefined;
-    const mount = findEngineForScheduledJob(host, due.mount);
+    const mount = findEngineForScheduledJob(runtime, due.mount);
     const handle = mount?.engine.due;
     if (mount === undefined || handle === undefined || mount.leftMs !== undefined)
-      return await this.#record(context, [buildDoneFact(host, due)]);
-    const recorder = new JobRecorder(host, due);
-    const run = { ...context, ...mount, due, recorder, failures: readFailures(host, due, context.now), bytes: 0 };
+      return await this.#record(context, [buildDoneFact(runtime, due)]);
+    const recorder = new JobRecorder(runtime, due);
+    const run = { ...context, ...mount, due, recorder, failures: readFailures(runtime, due, context.now), bytes: 0 };
     const condition = parseStandbyCheckKey(due.key);
     if (condition !== undefined) return await this.#checkStandby(run, condition);
-    if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return undefined;
+    if (mount.engine.isSelfContained !== true && !runtime.areExternalCallsAllowed()) return undefined;
     let needsCompletion: boolean;
     try {
       needsCompletion = await this.#callEngine(run, handle);
@@ -77,20 +77,20 @@ export class TimerRunner {
       if (isCausedByStandby(error)) return undefined;
       throw error;
     }
-    if (needsCompletion) await this.#record(run, [buildDoneFact(host, due)]);
+    if (needsCompletion) await this.#record(run, [buildDoneFact(runtime, due)]);
     return await this.#delayNextRun(run);
   }
 
   /** Runs the handler and its effect. Returns true if the job's completion is not recorded yet. */
   async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>): Promise<boolean> {
-    const host = this.#host;
-    const { factVersion } = host;
+    const runtime = this.#runtime;
+    const { factVersion } = runtime;
     const { due, view, deadline } = run;
     const reads = new ReadSet();
-    const call = host.trackReads(reads, () => host.createInternalCall(view, run.now, run.signal));
-    const decision = await host.trackReadsAsync(reads, () => handle(call, due.key));
+    const call = runtime.trackReads(reads, () => runtime.createInternalCall(view, run.now, run.signal));
+    const decision = await runtime.trackReadsAsync(reads, () => handle(call, due.key));
     const rule = findTimerRule(run.engine.timers, due.key);
-    const dueMs = rule?.findDueMs?.(host.state(view.id), due.key.slice(rule.prefix.length)) ?? 0;
+    const dueMs = rule?.findDueMs?.(runtime.state(view.id), due.key.slice(rule.prefix.length)) ?? 0;
     const expects = reads.takeForDecision(view.id, decision, true);
     const facts = [
       ...(decision.facts ?? []).map((fact): FactRecord => ({ mount: view.id, factVersion, fact })),
@@ -104,15 +104,15 @@ export class TimerRunner {
     const staysScheduled = facts.length === 0 && decision.effect !== undefined;
     const cause = run.failures.cause || 'the previous attempt was interrupted';
     const first = staysScheduled
-      ? buildHostFact(host, { type: 'jobDeferred', ...run.failures, atMs: due.atMs, cause })
-      : buildDoneFact(host, due);
+      ? buildHostFact(runtime, { type: 'jobDeferred', ...run.failures, atMs: due.atMs, cause })
+      : buildDoneFact(runtime, due);
     // A handler that runs early finds nothing to do, and sets no timer.
     const isEarly = facts.length === 0 && !staysScheduled && dueMs > run.now;
-    if (isEarly) facts.push(...buildScheduleFacts(host, due, dueMs));
+    if (isEarly) facts.push(...buildScheduleFacts(runtime, due, dueMs));
     const { recordFacts, timerUnchanged } = run.recorder;
     const all = staysScheduled || isEarly ? [...expects, timerUnchanged] : expects;
     await recordFacts({ facts: [first, ...facts], expects: all, decidedMs: run.now }, deadline);
-    const writer = { recordFacts, trackReadsAsync: host.trackReadsAsync.bind(host) };
+    const writer = { recordFacts, trackReadsAsync: runtime.trackReadsAsync.bind(runtime) };
     await runEffectSteps(writer, { call, reads, decision, deadline });
     return staysScheduled;
   }
@@ -127,7 +127,10 @@ export class TimerRunner {
     if (run.failures.cause !== cause)
       this.#log.warn('scheduled-job-throttled', { mount: this.#getPath(run), reason: cause });
     // The quota applies to `nextMs`, even if a request has set it.
-    await new JobRecorder(this.#host, run.due).defer({ ...run.failures, atMs: untilMs, attempts: 0, cause }, run.now);
+    await new JobRecorder(this.#runtime, run.due).defer(
+      { ...run.failures, atMs: untilMs, attempts: 0, cause },
+      run.now,
+    );
     return untilMs;
   }
 
@@ -142,24 +145,24 @@ export class TimerRunner {
 
   #charge({ due, view, engine, bytes, now }: TimerRun): TimerDelay | undefined {
     const timerClass = findTimerRule(engine.timers, due.key)?.class ?? 'deferrable';
-    const scope = findScope(this.#host, view.namespace);
+    const scope = findScope(this.#runtime, view.namespace);
     if (timerClass === 'exempt' || scope === undefined) return undefined;
     // The quotas use the log's time, which a rewind does not change.
-    const { offsetMs } = this.#host.time;
-    const delay = this.#quotas.charge(listRateQuotas(this.#host, scope), bytes, now + offsetMs);
+    const { offsetMs } = this.#runtime.time;
+    const delay = this.#quotas.charge(listRateQuotas(this.#runtime, scope), bytes, now + offsetMs);
     return delay !== undefined && timerClass === 'deferrable'
       ? { ...delay, untilMs: delay.untilMs - offsetMs }
       : undefined;
   }
 
   #scheduleStandbyCheck({ view, now }: TimerRun, condition: StandbyCondition): readonly FactRecord[] {
-    return buildScheduleFacts(this.#host, { mount: view.id, key: getStandbyCheckKey(condition) }, now);
+    return buildScheduleFacts(this.#runtime, { mount: view.id, key: getStandbyCheckKey(condition) }, now);
   }
 
   async #checkStandby(run: TimerRun, condition: StandbyCondition): Promise<undefined> {
-    const host = this.#host;
+    const runtime = this.#runtime;
     try {
-      await (condition === 'awaiting-standby' ? requireStandby(host, run.now) : requireCaReplicated(host));
+      await (condition === 'awaiting-standby' ? requireStandby(runtime, run.now) : requireCaReplicated(runtime));
     } catch (error) {
       if (!(error instanceof LockstepError) || this.#closing.aborted) throw error;
       const fields = { mount: this.#getPath(run), reason: error.message };
@@ -168,19 +171,19 @@ export class TimerRunner {
       await run.recorder.defer(addFailure(run.failures, error, run.now), run.now);
       return undefined;
     }
-    return await this.#record(run, [buildDoneFact(host, run.due)]);
+    return await this.#record(run, [buildDoneFact(runtime, run.due)]);
   }
 
   #getRunTime(job: ScheduledJobId): number | undefined {
-    return getJobRunTime(this.#host.state(internalMountId), job);
+    return getJobRunTime(this.#runtime.state(internalMountId), job);
   }
 
   #getPath({ view }: TimerRun): string {
-    return (findScope(this.#host, view.namespace)?.path ?? '') + view.path;
+    return (findScope(this.#runtime, view.namespace)?.path ?? '') + view.path;
   }
 
   /** Uses a new deadline, because the job may have failed at its own. */
   async #record({ now }: JobContext, facts: readonly FactRecord[]): Promise<undefined> {
-    await this.#host.recordFacts({ facts, expects: [], decidedMs: now }, performance.now() + jobDeadlineMs);
+    await this.#runtime.recordFacts({ facts, expects: [], decidedMs: now }, performance.now() + jobDeadlineMs);
   }
 }

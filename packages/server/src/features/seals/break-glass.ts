@@ -47,7 +47,7 @@ export async function consumeBreakGlassProof(dataDirectory: string, key: string)
 }
 
 async function issueToken(
-  { host, sealController, log }: SealManagementDependencies,
+  { runtime, sealController, log }: SealManagementDependencies,
   { key, seal: name }: FieldValues<typeof breakGlassFields>,
   { request, authorizedAt }: NodeCall<'break-glass'>,
 ): Promise<Reply> {
@@ -59,13 +59,13 @@ async function issueToken(
     );
   const seal = findLocalSealsUsedByCluster(configuration, autoSeals).find((used) => used.seal.name === name)?.seal;
   if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
-  requireTtlOutsideStep(host.getRequestTime(authorizedAt), breakGlassTokenTtlSeconds);
+  requireTtlOutsideStep(runtime.getRequestTime(authorizedAt), breakGlassTokenTtlSeconds);
   const token = generateToken(randomBytes);
   try {
     // Encrypt the token before storing it, so that no root token is created if the seal fails.
     const encrypted = await seal.wrap(token, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
     const settings = { token, displayName: 'break-glass', ttlSeconds: breakGlassTokenTtlSeconds };
-    (await recordRootToken(host, authorizedAt, settings)).wipe();
+    (await recordRootToken(runtime, authorizedAt, settings)).wipe();
     log.named('seal').warn('break-glass-token-issued', { request: request.requestId, seal: name });
     return { data: { encrypted_token: Buffer.from(encrypted).toString('base64') } };
   } finally {

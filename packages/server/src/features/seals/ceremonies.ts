@@ -26,7 +26,7 @@ export type KeyCeremonyStep =
   | { readonly of: 'generate-root'; readonly step: 'update'; readonly key: string; readonly nonce: string };
 
 export interface KeyCeremonyDependencies extends SealChangeDependencies {
-  readonly host: TransactionWriter;
+  readonly runtime: TransactionWriter;
   readonly wallMs: () => number;
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
@@ -98,8 +98,11 @@ export class KeyCeremonies {
         rotate: () => rotateKeyring(this.#deps, wallMs),
         backUp: async (backup) => {
           const fact = systemFacts.encode({ type: 'sharesBackedUp', ...backup });
-          const { host } = this.#deps;
-          await recordFacts(host, clusterMounts.system, { facts: [fact], description: 'the backup of the new keys' });
+          const { runtime } = this.#deps;
+          await recordFacts(runtime, clusterMounts.system, {
+            facts: [fact],
+            description: 'the backup of the new keys',
+          });
         },
       },
     );
@@ -128,7 +131,7 @@ export class KeyCeremonies {
       case 'start': {
         if (this.#generation !== undefined)
           throw new LockstepError('failed-precondition', 'root generation already in progress');
-        const createToken = (): Promise<Secret> => recordRootToken(this.#deps.host, this.#deps.wallMs());
+        const createToken = (): Promise<Secret> => recordRootToken(this.#deps.runtime, this.#deps.wallMs());
         const protection = request.pgpKey ?? { otp: generateOtp(randomBytes) };
         const ceremony = new RootTokenGeneration(this.#newQuorum(), { protection, createToken });
         this.#generation = { ceremony, lastStepMs: this.#deps.nowMs() };

@@ -76,7 +76,7 @@ function defineRekeyRoutes(
     step: KeyCeremonyStep,
     call: NodeCall<'sudo'>,
   ): Promise<NodeReply> => {
-    await requireStandby(node.host, call.authorizedAt);
+    await requireStandby(node.runtime, call.authorizedAt);
     return await run(node, step);
   };
   // biome-ignore format: a table, one row for each route

@@ -9,7 +9,7 @@ import type { SealManagementDependencies } from './seal-context.ts';
 
 type Dependencies = Pick<
   SealManagementDependencies,
-  'sealController' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'
+  'sealController' | 'consensus' | 'pendingWrites' | 'runtime' | 'log' | 'wallMs'
 >;
 
 /**
@@ -67,8 +67,8 @@ export class KeyRotator {
   }
 
   async #rotate(): Promise<void> {
-    const { host, log, wallMs } = this.#deps;
-    const lines = host.audit.begin({
+    const { runtime, log, wallMs } = this.#deps;
+    const lines = runtime.audit.begin({
       operation: 'write',
       path: 'sys/rotate',
       data: {},

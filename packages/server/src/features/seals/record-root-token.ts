@@ -7,13 +7,13 @@ import type { Secret } from '@lockstep/contract/secret';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 
 export type TransactionWriter = Pick<LogWriter, 'state' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
 export async function recordRootToken(
-  host: TransactionWriter,
+  runtime: TransactionWriter,
   nowMs: number,
   settings: RootTokenSettings = {},
 ): Promise<Secret> {
@@ -21,25 +21,25 @@ export async function recordRootToken(
     ...settings,
     random: randomBytes,
     nowMs,
-    salt: readSalt(host.state(clusterMounts.token)),
+    salt: readSalt(runtime.state(clusterMounts.token)),
   });
-  await recordFacts(host, clusterMounts.token, { facts, description: 'the token' });
+  await recordFacts(runtime, clusterMounts.token, { facts, description: 'the token' });
   return token;
 }
 
 export async function recordFacts(
-  host: TransactionWriter,
+  runtime: TransactionWriter,
   mount: MountId,
   { facts, description }: { readonly facts: readonly Uint8Array[]; readonly description: string },
 ): Promise<void> {
-  const { factVersion, restoredIndex } = host;
+  const { factVersion, restoredIndex } = runtime;
   const transaction = encodeTransaction({
     expects: [],
     facts: facts.map((fact) => ({ mount, factVersion, fact })),
     idempotency: undefined,
     restoredIndex,
   });
-  const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, {
+  const { kind } = await runtime.record(transaction, performance.now() + requestDeadlineMs, {
     allowedWhenDiskFull: false,
   });
   if (kind === 'applied') return;

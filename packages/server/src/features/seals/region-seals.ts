@@ -10,7 +10,7 @@ import { shamirSealType } from '@lockstep/seal/seal-configuration';
 import { staticKey } from '@lockstep/seal/seals';
 import type { SealController } from '../../apply/seal-controller.ts';
 import { regionSealCheckCacheMs, regionSealCheckTimeoutMs } from '../../limits.ts';
-import type { MemberQueries } from '../cluster/member-queries.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
 
 type Seal = Pick<WrappedRootKey, 'name' | 'kind'>;
 type LocalSeals = Pick<SealController, 'configuration' | 'autoSeals'>;

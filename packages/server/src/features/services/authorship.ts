@@ -7,7 +7,7 @@ import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs } from '../../apply/services/records.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isSuspended, listAuthorLinks } from '../../request/service-links.ts';
 import { fail, type Finding, warn } from './diagnosis/step.ts';
 
@@ -59,13 +59,13 @@ export function replaceContainedAuthors(call: Call, service: ServiceRecord): Aut
 
 /** Says why a service awaits a confirmation, if it does. */
 export function checkAuthors(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   call: Call,
   service: ServiceRecord,
 ): Finding | undefined {
   if (!call.cluster.isContained(listAuthorLinks(service))) return undefined;
   const nextStep = `check the definition, and run lockstep service confirm ${service.name}, or delete the service`;
-  return isSuspended(host, call.namespace.id, service)
+  return isSuspended(runtime, call.namespace.id, service)
     ? fail('the service is suspended, because a contained principal chose its place', nextStep)
     : warn('a contained principal has changed the service', nextStep);
 }

@@ -7,7 +7,7 @@ import { serviceRolePrefix } from '@lockstep/service/names';
 import type { CertificateNeed } from '@lockstep/service/needs';
 import { getNamedRolePath } from '@lockstep/service/pki-role';
 import { readServiceRecord } from '../../apply/services/records.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
 
 /**
@@ -15,16 +15,16 @@ import type { Scope } from '../../request/scope.ts';
  * continues a sentence that starts with the need's key. A role's identity templates allow no name.
  */
 export function findNameViolation(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   need: CertificateNeed,
 ): string | undefined {
   const path = getNamedRolePath(need);
-  const mount = findMountByPath(host.state(scope.mounts.system), path)?.view.id;
-  const stored = mount && host.state(mount).get(roleKey(need.role));
+  const mount = findMountByPath(runtime.state(scope.mounts.system), path)?.view.id;
+  const stored = mount && runtime.state(mount).get(roleKey(need.role));
   if (stored === undefined) return `names the PKI role ${path}, which does not exist`;
   const other = need.role.startsWith(serviceRolePrefix)
-    ? readServiceRecord(host.state(scope.mounts.service), need.role.slice(serviceRolePrefix.length))
+    ? readServiceRecord(runtime.state(scope.mounts.service), need.role.slice(serviceRolePrefix.length))
     : undefined;
   if (other?.derived.some((reference) => reference.mount === mount) === true)
     return `names ${path}, which derives from a service; name the role from which that one derives`;

@@ -16,7 +16,7 @@ import {
   selectHiddenRestrictions,
 } from '@lockstep/service/object-edits';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Scope } from '../../request/scope.ts';
 import type { NestedRequests } from './nested-requests.ts';
@@ -108,7 +108,7 @@ async function removeObjects(
 ): Promise<Map<string, ObjectEdits>> {
   const deleted = new Map<string, ObjectEdits>();
   for (const reference of references)
-    for (const path of listDerivedPaths(requests.host, requests.scope, [reference])) {
+    for (const path of listDerivedPaths(requests.runtime, requests.scope, [reference])) {
       const stored = await requests.read(path);
       deleted.set(getEditsKey(requests, reference), readEdits(requests, reference, stored));
       if (stored !== undefined) await requests.delete(path);
@@ -141,11 +141,11 @@ export function findStoredEdits(
 
 /** Returns the API paths of the objects whose mounts still exist. */
 export function listDerivedPaths(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   references: readonly DerivedReference[],
 ): readonly string[] {
-  const { byId } = readMountTable(host.state(scope.mounts.system));
+  const { byId } = readMountTable(runtime.state(scope.mounts.system));
   return references.flatMap(({ mount, path }) => {
     if (mount === scope.mounts.policy) return `sys/${path}`;
     const record = byId.get(mount);
@@ -163,8 +163,8 @@ export function findOwned(
   return owned.find((old) => isSameObject(reference, old));
 }
 
-function toReference({ host, scope }: NestedRequests, object: DerivedObject): DerivedReference {
-  const mount = resolveMount(host, scope, 'write', object.path);
+function toReference({ runtime, scope }: NestedRequests, object: DerivedObject): DerivedReference {
+  const mount = resolveMount(runtime, scope, 'write', object.path);
   assert(mount !== undefined, 'the expansion checks the mount of each object');
   return { mount: mount.view.id, path: mount.relativePath, copyJson: formatBaseline(object) };
 }

@@ -13,7 +13,7 @@ import { type ParsedService, parseDefinition } from '@lockstep/service/parse-def
 import { getNamedRolePath, listCertificateNames, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned, findStoredEdits } from './derived-objects.ts';
@@ -36,17 +36,17 @@ export interface Drift {
 }
 
 /** Returns the differences between a service and what writing its definition again would check or produce. */
-export async function findDrift(host: Host, call: Call, service: StoredService): Promise<readonly Drift[]> {
-  const requests = new NestedRequests(host, call);
+export async function findDrift(runtime: Runtime, call: Call, service: StoredService): Promise<readonly Drift[]> {
+  const requests = new NestedRequests(runtime, call);
   const { name, definition } = service;
   const parsed = parseDefinition(name, definition);
-  const needs = resolveNeeds(parsed, createMountFinder(host, requests.scope)).filter(
+  const needs = resolveNeeds(parsed, createMountFinder(runtime, requests.scope)).filter(
     (need): need is Need => !(need instanceof ServiceError),
   );
   const environment = await loadEnvironment(requests, needs);
   const { owner, runs_on: place } = definition;
   return [
-    ...listOwnerViolations(host, requests.scope, { name, owner, needs }).map(
+    ...listOwnerViolations(runtime, requests.scope, { name, owner, needs }).map(
       ({ message }): Drift => ({ kind: 'owner', subject: owner, message }),
     ),
     ...(await findServiceDrift(requests, service, parsed, withCopiedRoles(requests, service, needs, environment))),
@@ -69,7 +69,7 @@ async function findServiceDrift(
     expansion = expandService(
       parsed,
       environment,
-      createOwnerCheck(requests.host, requests.scope, parsed.definition.owner),
+      createOwnerCheck(requests.runtime, requests.scope, parsed.definition.owner),
     );
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
@@ -123,7 +123,7 @@ function findRoleDrift(
   environment: ServiceEnvironment,
 ): readonly Drift[] {
   const report = (message: string): readonly Drift[] => [{ kind: 'certificate', subject: need.path, message }];
-  const violation = findNameViolation(requests.host, requests.scope, need);
+  const violation = findNameViolation(requests.runtime, requests.scope, need);
   if (violation !== undefined) return report(new ServiceError(service.name, need.keyPath, violation).message);
   const path = getNamedRolePath(need);
   const [named, copy] = [environment.readObject(path), readCopy(requests, service, need)];
@@ -145,11 +145,11 @@ function withCopiedRoles(
 }
 
 function readCopy(
-  { host, scope }: NestedRequests,
+  { runtime, scope }: NestedRequests,
   { derived }: StoredService,
   need: CertificateNeed,
 ): JsonObject | undefined {
-  const mount = findMountByPath(host.state(scope.mounts.system), need.path)?.view.id;
+  const mount = findMountByPath(runtime.state(scope.mounts.system), need.path)?.view.id;
   const json = derived.find((reference) => reference.mount === mount)?.copyJson;
   return json === undefined ? undefined : JSON.parse(json);
 }

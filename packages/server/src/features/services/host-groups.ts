@@ -60,7 +60,7 @@ export async function removeHostedService(requests: NestedRequests, name: string
     ...deriveHostGroupSpiffeRole(name, services, await loadEnvironment(requests, [])),
   ].filter((object) => findOwned(requests, object, group.derived) !== undefined);
   // The AppRole does not depend on the services, and stays as it is.
-  const { byId } = readMountTable(requests.host.state(requests.scope.mounts.system));
+  const { byId } = readMountTable(requests.runtime.state(requests.scope.mounts.system));
   const kept = group.derived.filter(({ mount }) => byId.get(mount)?.kind === 'approle');
   const writable: DerivedObject[] = [];
   for (const object of owned) {
@@ -118,12 +118,14 @@ export function getHostLoginSettings(group: string): Omit<HostIdentity, 'name' |
 }
 
 /** Returns a group's record, which is empty if the group does not exist. */
-export function findHostGroup({ host, scope }: NestedRequests, name: string): HostGroup {
-  return readHostGroup(host.state(scope.mounts.service), name) ?? { name, services: [], derived: [], hasHosts: false };
+export function findHostGroup({ runtime, scope }: NestedRequests, name: string): HostGroup {
+  return (
+    readHostGroup(runtime.state(scope.mounts.service), name) ?? { name, services: [], derived: [], hasHosts: false }
+  );
 }
 
-export function listHostedServices({ host, scope }: NestedRequests, group: HostGroup): readonly HostedService[] {
-  const state = host.state(scope.mounts.service);
+export function listHostedServices({ runtime, scope }: NestedRequests, group: HostGroup): readonly HostedService[] {
+  const state = runtime.state(scope.mounts.service);
   return group.services.flatMap((name) => readServiceRecord(state, name) ?? []);
 }
 

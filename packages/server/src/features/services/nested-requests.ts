@@ -10,7 +10,7 @@ import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { buildEventFacts } from '../../apply/event-facts.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import type { ResolvedMount } from '../../request/resolution.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
@@ -30,7 +30,7 @@ interface Change {
  * depends on every key that they read. A handler reads the keys that earlier ones have written, but does not list them.
  */
 export class NestedRequests {
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly call: Call;
   readonly scope: Scope;
   /** Warnings for the reply of the enclosing request. */
@@ -39,12 +39,12 @@ export class NestedRequests {
   readonly #changes: Change[] = [];
   readonly #written = new Map<MountId, Map<string, Uint8Array | undefined>>();
 
-  constructor(host: Host, call: Call) {
-    this.host = host;
+  constructor(runtime: Runtime, call: Call) {
+    this.runtime = runtime;
     this.call = call;
     this.scope = getCallScope(call);
     // The paths must still lead to the same mounts at the commit.
-    host.state(this.scope.mounts.system).version(mountsKey);
+    runtime.state(this.scope.mounts.system).version(mountsKey);
   }
 
   /** The paths that were written or deleted so far. */
@@ -83,7 +83,7 @@ export class NestedRequests {
   async finish(): Promise<readonly ParentFact[]> {
     const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {}, from, random } = this.call;
     const audit = async ({ mount, reply, ...request }: Change): Promise<void> => {
-      const lines = this.host.audit.begin({
+      const lines = this.runtime.audit.begin({
         ...request,
         scope: this.scope,
         token: undefined,
@@ -121,13 +121,13 @@ export class NestedRequests {
     path: string,
     data: JsonObject,
   ): Promise<{ readonly mount: ResolvedMount; readonly decision: EncodedDecision; readonly reply: JsonObject }> {
-    const mount = resolveMount(this.host, this.scope, operation, path);
+    const mount = resolveMount(this.runtime, this.scope, operation, path);
     const found = mount?.routes.find(operation, mount.relativePath);
     if (mount === undefined || found?.kind !== 'found')
       throw new LockstepError('not-found', `no mount serves the path "${path}"`);
     const { route, parameters } = found.match;
     const { now, signal, from, caller } = this.call;
-    const call = this.host.createInternalCall(mount.view, now, signal, from);
+    const call = this.runtime.createInternalCall(mount.view, now, signal, from);
     const state = this.#getReadableState(mount.view.id);
     const { values } = parseFields(route.fields, data, parameters);
     const decision = await route.handle({ ...call, state, caller }, values as never);
@@ -137,7 +137,7 @@ export class NestedRequests {
 
   /** Adds a stated expectation to the read set, from which the transaction takes its own. */
   #track(mount: MountId, expect: Expectation): void {
-    const [stored, { key }] = [this.host.state(mount), expect];
+    const [stored, { key }] = [this.runtime.state(mount), expect];
     if (expect.kind !== 'below') return void stored.version(key);
     // Each earlier change of this mount may have raised the counter. Near the limit, the counter must not rise at all.
     const limit = expect.limit - this.#changes.filter((change) => change.mount.view.id === mount).length;
@@ -145,7 +145,7 @@ export class NestedRequests {
   }
 
   #getReadableState(mount: MountId): ReadableState {
-    const [state, written] = [this.host.state(mount), this.#written.get(mount)];
+    const [state, written] = [this.runtime.state(mount), this.#written.get(mount)];
     if (written === undefined) return state;
     const version = (key: string): number => {
       const stored = state.version(key);
@@ -161,7 +161,7 @@ export class NestedRequests {
   }
 
   #getWritableState(mount: MountId): WritableState {
-    const state = ignoreConflicts(this.host.state(mount), 'the facts are applied again at the commit');
+    const state = ignoreConflicts(this.runtime.state(mount), 'the facts are applied again at the commit');
     const written = this.#written.get(mount) ?? new Map<string, Uint8Array | undefined>();
     this.#written.set(mount, written);
     return {

@@ -14,20 +14,20 @@ import type { NestedRequests } from './nested-requests.ts';
 import type { StoredService } from './read-services.ts';
 import { getEditsKey, readRetainedEdits, storeRetainedEdits } from './retained-edits.ts';
 import { findServiceAlias } from './service-entity.ts';
-import { getScanState } from '../access/credentials.ts';
+import { getScanState } from '../inventory/credentials.ts';
 
 /** Returns the policies that an administrator has added to a service's login role, entity or groups. None binds `sudo`. */
 export async function findAttachedAcl(requests: NestedRequests, service: StoredService): Promise<Acl | undefined> {
-  const { host, scope } = requests;
+  const { runtime, scope } = requests;
   const { name, definition } = service;
   const role = await requests.read(`${getLoginMount(definition.runs_on)}role/${getServiceRoleName(name)}`);
   // The service's logins write its alias, and must not conflict with this request.
-  const alias = findServiceAlias({ state: (mount) => getScanState(host, mount) }, scope, service);
-  const identity = alias && readIdentity(host, scope, alias.ownerId, getScanState(host, scope.mounts.identity));
+  const alias = findServiceAlias({ state: (mount) => getScanState(runtime, mount) }, scope, service);
+  const identity = alias && readIdentity(runtime, scope, alias.ownerId, getScanState(runtime, scope.mounts.identity));
   const policies = new Set([...getStringArrayField(role ?? {}, 'token_policies'), ...listIdentityPolicies(identity)]);
   policies.delete(getServicePolicyName(name));
   if (policies.size === 0 || requests.call.caller?.hasSudo === true) return undefined;
-  return host.acls.compile(scope.id, host.state(scope.mounts.policy), [...policies].sort());
+  return runtime.acls.compile(scope.id, runtime.state(scope.mounts.policy), [...policies].sort());
 }
 
 /**
@@ -40,8 +40,8 @@ export async function discardSpiffeRoleEdits(
   { name, definition }: ParsedService,
   before: StoredService | undefined,
 ): Promise<void> {
-  const { host, call, scope } = requests;
-  const mount = findMountByPath(host.state(scope.mounts.system), spiffeMount)?.view.id;
+  const { runtime, call, scope } = requests;
+  const mount = findMountByPath(runtime.state(scope.mounts.system), spiffeMount)?.view.id;
   if (mount === undefined || !('hosts' in definition.runs_on)) return;
   const path = `role/${getServiceRoleName(name)}`;
   const key = getEditsKey(requests, { mount, path, copyJson: '' });

@@ -10,7 +10,7 @@ import { ownerPlacesMax, servicesPerNamespaceMax } from '@lockstep/service/limit
 import { parseAllowedPlaces } from '@lockstep/service/places';
 import type { ServiceFact } from '../../apply/services/facts.generated.ts';
 import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { buildOwnerRescans } from './rescans.ts';
 
@@ -30,7 +30,7 @@ const writeFields = {
   body: bodyField({ description: 'The record. Any other key is an error' }),
 };
 
-export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Route<ServiceFact>[] {
+export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly Route<ServiceFact>[] {
   return [
     route({
       operation: 'write',
@@ -39,7 +39,7 @@ export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Ro
       fields: writeFields,
       needsSudo: true,
       exists: (call, fields) => readOwnerRecord(call.state, fields.name) !== undefined,
-      handle: (call, fields) => writeOwnerRecord(host, call, fields),
+      handle: (call, fields) => writeOwnerRecord(runtime, call, fields),
     }),
     route({
       operation: 'delete',
@@ -50,7 +50,7 @@ export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Ro
       handle: async (call, fields) => {
         const record = readOwnerRecord(call.state, fields.name);
         if (record === undefined) return { reply: {} };
-        const parentFacts = await buildOwnerRescans(host, call, record.name, undefined);
+        const parentFacts = await buildOwnerRescans(runtime, call, record.name, undefined);
         return { facts: [{ type: 'ownerDeleted', name: record.name }], parentFacts, reply: {} };
       },
     }),
@@ -78,7 +78,7 @@ export function createOwnerRoutes(host: Pick<StateReader, 'state'>): readonly Ro
 }
 
 async function writeOwnerRecord(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   call: Call,
   { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
 ): Promise<Decision<ServiceFact>> {
@@ -88,9 +88,9 @@ async function writeOwnerRecord(
   const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');
   if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), 'is unknown; the only key is runs_on');
   const placesJson = JSON.stringify(parseAllowedPlaces(places));
-  const group = findGroupByName(host.state(getCallScope(call).mounts.identity), owner);
+  const group = findGroupByName(runtime.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
   const record = { name: owner.toLowerCase(), groupId: group.id, placesJson };
-  const parentFacts = await buildOwnerRescans(host, call, record.name, record);
+  const parentFacts = await buildOwnerRescans(runtime, call, record.name, record);
   return { facts: [{ type: 'ownerWritten', ...record }], parentFacts, reply: {} };
 }

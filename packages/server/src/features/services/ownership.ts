@@ -11,7 +11,7 @@ import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
 import type { Permissions, PermissionSource } from '../../request/authenticate.ts';
-import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { findGroupAcl, resolveTarget } from '../../request/owner-access.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
@@ -19,26 +19,29 @@ import { allowsPlace, findOwnerRecord, listOwnerRecords } from '../../request/ow
 
 /** Reports whether a caller is in a group of the namespace, directly or through other groups. */
 export function isMemberOf(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   { grants }: Permissions,
   group: string,
 ): boolean {
-  const id = findGroupByName(host.state(scope.mounts.identity), group)?.id;
+  const id = findGroupByName(runtime.state(scope.mounts.identity), group)?.id;
   const grant = grants.find((one) => one.scope.id === scope.id && one.lacksMfa !== true);
   return grant?.identity?.groups.some((one) => one.id === id) === true;
 }
 
 /** @throws {ServiceError} `denied` unless the caller is a member of `owner`, or has `sudo`. */
-export function requireMembership(host: TokenVerifier, call: Call, service: string, owner: string): void {
-  if (isMemberOf(host, getCallScope(call), requirePermissions(host, call), owner) || call.caller?.hasSudo === true)
+export function requireMembership(runtime: TokenVerifier, call: Call, service: string, owner: string): void {
+  if (
+    isMemberOf(runtime, getCallScope(call), requirePermissions(runtime, call), owner) ||
+    call.caller?.hasSudo === true
+  )
     return;
   const rule = `is the group "${owner}", and you are not a member, or it does not exist; ask a member, or use a token with sudo on ${getServicePath(service)}`;
   throw new ServiceError(service, ['owner'], rule, 'denied');
 }
 
 /** @throws {ServiceError} `denied` unless the place lies within the owner records that apply to the write. */
-export function requireAllowedPlace(host: Authorizer, call: Call, { name, definition }: ParsedService): void {
+export function requireAllowedPlace(runtime: Authorizer, call: Call, { name, definition }: ParsedService): void {
   const scope = getCallScope(call);
   const { owner, runs_on: place } = definition;
   const refuse = (record: OwnerRecord): never => {
@@ -46,40 +49,43 @@ export function requireAllowedPlace(host: Authorizer, call: Call, { name, defini
     throw new ServiceError(name, ['runs_on'], rule, 'denied');
   };
   const mayManage = (group: string): boolean => {
-    const acl = findGroupAcl(host, scope, group);
+    const acl = findGroupAcl(runtime, scope, group);
     const capabilities = typeof acl === 'string' ? [] : acl.capabilities(getServicePath(name));
     return capabilities.includes('create') || capabilities.includes('update');
   };
-  const records = listOwnerRecords(host, scope, owner);
+  const records = listOwnerRecords(runtime, scope, owner);
   for (const record of records) if (!allowsPlace(record, place)) refuse(record);
   if (call.caller?.hasSudo === true || (records.length > 0 && mayManage(owner))) return;
   // A member must not evade her team's record, or take its service's name and SPIFFE ID, by naming another owner.
-  const groups = requirePermissions(host, call).grants.find((one) => one.scope.id === scope.id)?.identity?.groups ?? [];
-  const limited = groups.filter((group) => findOwnerRecord(host, scope, group) !== undefined);
+  const groups =
+    requirePermissions(runtime, call).grants.find((one) => one.scope.id === scope.id)?.identity?.groups ?? [];
+  const limited = groups.filter((group) => findOwnerRecord(runtime, scope, group) !== undefined);
   if (limited.length > recordedGroupsPerCallerMax) {
     const rule = `must have an owner record and write access to the service, because more than ${recordedGroupsPerCallerMax} of your groups have a record`;
     throw new ServiceError(name, ['owner'], rule, 'denied');
   }
   const managing = limited.filter((group) => mayManage(group.name));
-  const own = (managing.length > 0 ? managing : limited).flatMap((group) => findOwnerRecord(host, scope, group) ?? []);
+  const own = (managing.length > 0 ? managing : limited).flatMap(
+    (group) => findOwnerRecord(runtime, scope, group) ?? [],
+  );
   if (own[0] !== undefined && !own.some((record) => allowsPlace(record, place))) refuse(own[0]);
 }
 
 /** @throws {ServiceError} `denied` unless the caller has each need. */
 export function requireCallerHasNeeds(
-  host: Authorizer,
+  runtime: Authorizer,
   call: Call,
   service: string,
   needs: readonly DelegatedAccess[],
 ): void {
   const scope = getCallScope(call);
-  const { acl, grants } = requirePermissions(host, call);
+  const { acl, grants } = requirePermissions(runtime, call);
   // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
   const layers = grants.map((grant) =>
     combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path),
   );
   for (const need of needs) {
-    const target = resolveTarget(host, scope, need);
+    const target = resolveTarget(runtime, scope, need);
     const isUnconstrained = layers.some((layer) => findNeedObstacle(layer, target, need.capability) === undefined);
     const obstacle = findNeedObstacle(acl, target, need.capability) ?? (isUnconstrained ? undefined : 'constrained');
     if (obstacle !== undefined)
@@ -89,21 +95,21 @@ export function requireCallerHasNeeds(
 
 /** Returns an error for each need that the group `owner` lacks, or one error if there is no such group. */
 export function listOwnerViolations(
-  host: MountRouter & PermissionSource,
+  runtime: MountRouter & PermissionSource,
   scope: Scope,
   { name, owner, needs }: { readonly name: string; readonly owner: string; readonly needs: readonly Need[] },
 ): readonly ServiceError[] {
-  const acl = findGroupAcl(host, scope, owner);
+  const acl = findGroupAcl(runtime, scope, owner);
   if (typeof acl === 'string') return [new ServiceError(name, ['owner'], `is the group "${owner}", ${acl}`)];
   return needs.flatMap((need) => {
-    const obstacle = findNeedObstacle(acl, resolveTarget(host, scope, need), need.capability);
+    const obstacle = findNeedObstacle(acl, resolveTarget(runtime, scope, need), need.capability);
     if (obstacle === undefined) return [];
     return new ServiceError(name, need.keyPath, describeObstacle(need, obstacle, `the owner "${owner}"`), 'denied');
   });
 }
 
-function requirePermissions(host: TokenVerifier, call: Call): Permissions {
-  const permissions = resolveCallerPermissions(host, call, getCallScope(call));
+function requirePermissions(runtime: TokenVerifier, call: Call): Permissions {
+  const permissions = resolveCallerPermissions(runtime, call, getCallScope(call));
   if (permissions === undefined) throw new LockstepError('denied', 'only a token of this cluster can change a service');
   return permissions;
 }

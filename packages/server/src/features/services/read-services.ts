@@ -13,7 +13,7 @@ import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getServicePath } from '@lockstep/service/names';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { hostGroupPrefix, readHostGroup, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
-import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { listDerivedPaths } from './derived-objects.ts';
@@ -28,8 +28,8 @@ export interface StoredService extends ServiceRecord {
   readonly delivery: ServiceDelivery;
 }
 
-export function readService(host: Reader, scope: Scope, name: string): StoredService | undefined {
-  const record = readServiceRecord(host.state(scope.mounts.service), name);
+export function readService(runtime: Reader, scope: Scope, name: string): StoredService | undefined {
+  const record = readServiceRecord(runtime.state(scope.mounts.service), name);
   return record && toStoredService(record);
 }
 
@@ -38,18 +38,18 @@ export function toStoredService(record: ServiceRecord): StoredService {
 }
 
 /** @throws {LockstepError} `not-found` */
-export function requireService(host: Reader, scope: Scope, name: string): StoredService {
-  const service = readService(host, scope, name);
+export function requireService(runtime: Reader, scope: Scope, name: string): StoredService {
+  const service = readService(runtime, scope, name);
   if (service === undefined) throw new LockstepError('not-found', `service "${name}" does not exist`);
   return service;
 }
 
 /** Returns the names of a namespace's services that follow `after`, in order. */
-export function listServiceNames(host: Reader, scope: Scope, after = ''): Promise<readonly string[]> {
-  return listPage(host.state(scope.mounts.service), servicePrefix, { after, limit: 0 }, servicesPerNamespaceMax);
+export function listServiceNames(runtime: Reader, scope: Scope, after = ''): Promise<readonly string[]> {
+  return listPage(runtime.state(scope.mounts.service), servicePrefix, { after, limit: 0 }, servicesPerNamespaceMax);
 }
 
-export function formatService(host: Reader, scope: Scope, service: StoredService): Service {
+export function formatService(runtime: Reader, scope: Scope, service: StoredService): Service {
   const { name, definition, version, updatedMs, derived, delivery } = service;
   const time = new Date(updatedMs).toISOString();
   return {
@@ -57,7 +57,7 @@ export function formatService(host: Reader, scope: Scope, service: StoredService
     ...definition,
     version,
     updated_time: time,
-    derived: listDerivedPaths(host, scope, derived),
+    derived: listDerivedPaths(runtime, scope, derived),
     delivery,
   };
 }
@@ -67,25 +67,25 @@ export function formatService(host: Reader, scope: Scope, service: StoredService
  * `sys/services/shop-*`, does not match its path. A `deny` rule for that path still applies.
  */
 export async function listServices(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   call: Call,
   { after, limit }: PageRequest,
 ): Promise<ServiceList> {
   const scope = getCallScope(call);
-  const permissions = call.caller && resolveCallerPermissions(host, call, scope);
+  const permissions = call.caller && resolveCallerPermissions(runtime, call, scope);
   if (permissions === undefined || permissions.acl.findEffectiveRule(getServicePath(''))?.isDeny === true)
     throw new LockstepError('denied', 'permission denied');
   const seesAll = permissions.acl.allowsSudo(getServicePath(''));
   const given = { parameters: {}, wrapSeconds: undefined };
   const isVisible = (name: string): boolean => seesAll || permissions.acl.allows(getServicePath(name), 'read', given);
-  const names = (await filterYielding(await listServiceNames(host, scope, after), isVisible)).slice(
+  const names = (await filterYielding(await listServiceNames(runtime, scope, after), isVisible)).slice(
     0,
     limit || undefined,
   );
   const entries = await mapYielding(names, (name) => {
-    const service = readService(host, scope, name);
+    const service = readService(runtime, scope, name);
     if (service === undefined) return [];
-    const { owner, runs_on, version, updated_time } = formatService(host, scope, service);
+    const { owner, runs_on, version, updated_time } = formatService(runtime, scope, service);
     return [
       [
         name,
@@ -94,8 +94,8 @@ export async function listServices(
           runs_on,
           version,
           updated_time,
-          is_own: isMemberOf(host, scope, permissions, owner),
-          has_owner_record: listOwnerRecords(host, scope, owner).length > 0,
+          is_own: isMemberOf(runtime, scope, permissions, owner),
+          has_owner_record: listOwnerRecords(runtime, scope, owner).length > 0,
         },
       ] as const,
     ];
@@ -103,11 +103,11 @@ export async function listServices(
   return { keys: entries.flat().map(([name]) => name), key_info: Object.fromEntries(entries.flat()) };
 }
 
-export async function listHostGroups(host: Reader, call: Call, page: PageRequest): Promise<HostGroupList> {
+export async function listHostGroups(runtime: Reader, call: Call, page: PageRequest): Promise<HostGroupList> {
   const keys = await listPage(call.state, hostGroupPrefix, page, 2 * servicesPerNamespaceMax);
   const entries = await mapYielding(keys, (name) => {
     const { services = [], derived = [] } = readHostGroup(call.state, name) ?? {};
-    return [name, { services, derived: listDerivedPaths(host, getCallScope(call), derived) }] as const;
+    return [name, { services, derived: listDerivedPaths(runtime, getCallScope(call), derived) }] as const;
   });
   return { keys, key_info: Object.fromEntries(entries) };
 }

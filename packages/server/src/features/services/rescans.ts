@@ -10,11 +10,11 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type OwnerRecord, ownerRecordCodec, type ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { ownerByGroupPrefix, ownerPrefix, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isWithinOwnerRecord } from '../../request/owner-records.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { isSuspended } from '../../request/service-links.ts';
-import { getScanState } from '../access/credentials.ts';
+import { getScanState } from '../inventory/credentials.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -22,24 +22,28 @@ const releasedProblem =
   'A service that the principal placed was moved, deleted or suspended after the release, and its reads may not be listed. Find them in the audit log.';
 
 /** Repeats the scans of the containments whose principal chose a place that the service now leaves. */
-export async function buildRescans(host: Reader, call: Call, service: ServiceRecord): Promise<readonly ParentFact[]> {
+export async function buildRescans(
+  runtime: Reader,
+  call: Call,
+  service: ServiceRecord,
+): Promise<readonly ParentFact[]> {
   // A record may have covered the place during the last scan, before a change of a mount or group.
   const isListed =
-    isSuspended(host, call.namespace.id, service) &&
-    (await getScanState(host, call.mount.id).keys({ prefix: ownerPrefix, limit: 1 })).length === 0;
-  return buildFacts(host, call, service.placeLinks, { isListed });
+    isSuspended(runtime, call.namespace.id, service) &&
+    (await getScanState(runtime, call.mount.id).keys({ prefix: ownerPrefix, limit: 1 })).length === 0;
+  return buildFacts(runtime, call, service.placeLinks, { isListed });
 }
 
 /** Repeats the scans if a write suspends a service, because no record of its new owner covers the place. */
 export function buildSuspensionRescans(
-  host: Reader,
+  runtime: Reader,
   call: Call,
   before: ServiceRecord | undefined,
   after: ServiceRecord,
 ): readonly ParentFact[] {
   const { id } = call.namespace;
-  if (before === undefined || !isSuspended(host, id, after) || isSuspended(host, id, before)) return [];
-  return buildFacts(host, call, after.placeLinks, { isListed: false });
+  if (before === undefined || !isSuspended(runtime, id, after) || isSuspended(runtime, id, before)) return [];
+  return buildFacts(runtime, call, after.placeLinks, { isListed: false });
 }
 
 /**
@@ -48,12 +52,12 @@ export function buildSuspensionRescans(
  * @param record - The new record, or undefined for a deletion.
  */
 export async function buildOwnerRescans(
-  host: Reader,
+  runtime: Reader,
   call: Call,
   name: string,
   record: OwnerRecord | undefined,
 ): Promise<readonly ParentFact[]> {
-  const [tokens, state] = [getScanState(host, clusterMounts.token), getScanState(host, call.mount.id)];
+  const [tokens, state] = [getScanState(runtime, clusterMounts.token), getScanState(runtime, call.mount.id)];
   if (tokens.get(hasBlocksKey) === undefined) return [];
   const changes = new Map<string, Uint8Array | undefined>([
     [ownerPrefix + name, record && ownerRecordCodec.encode(record)],
@@ -62,7 +66,7 @@ export async function buildOwnerRescans(
   const changed: ReadableState = { ...state, get: (key) => (changes.has(key) ? changes : state).get(key) };
   const isCovered = (records: ReadableState, { definitionJson, loginMount }: ServiceRecord): boolean =>
     isWithinOwnerRecord(
-      { state: (mount) => (mount === call.mount.id ? records : getScanState(host, mount)) },
+      { state: (mount) => (mount === call.mount.id ? records : getScanState(runtime, mount)) },
       getCallScope(call),
       { definition: JSON.parse(definitionJson), loginMount },
     );
@@ -73,17 +77,17 @@ export async function buildOwnerRescans(
     // After a deletion, `buildRescans` may find no record, although this one covered the place during the last scan.
     if (record === undefined || isCovered(state, service)) links.push(...service.placeLinks);
   }
-  return buildFacts(host, call, links, { isListed: false });
+  return buildFacts(runtime, call, links, { isListed: false });
 }
 
 /** A released containment has no more scans. Unless it has listed the reads, its evidence becomes incomplete. */
 function buildFacts(
-  host: Reader,
+  runtime: Reader,
   { factVersion }: Call,
   links: readonly Link[],
   { isListed }: { readonly isListed: boolean },
 ): readonly ParentFact[] {
-  const tokens = host.state(clusterMounts.token);
+  const tokens = runtime.state(clusterMounts.token);
   const keys = new Set(listRefusingBlocks(tokens, links).map(({ key }) => key));
   const facts = [...keys].flatMap((key): readonly TokenFact[] => {
     const containment = readContainment(tokens, key);

@@ -9,8 +9,8 @@ import { retainedEditsPrefix } from '../../apply/services/records.ts';
 import type { NestedRequests } from './nested-requests.ts';
 
 /** Identifies an object and its successors. A service's login role has the same key in every auth mount. */
-export function getEditsKey({ host, scope }: NestedRequests, { mount, path }: DerivedReference): string {
-  const mountPath = readMountTable(host.state(scope.mounts.system)).byId.get(mount)?.path ?? '';
+export function getEditsKey({ runtime, scope }: NestedRequests, { mount, path }: DerivedReference): string {
+  const mountPath = readMountTable(runtime.state(scope.mounts.system)).byId.get(mount)?.path ?? '';
   return `${mountPath.startsWith('auth/') && path.startsWith(`role/${serviceRolePrefix}`) ? 'login' : mount}/${path}`;
 }
 
@@ -20,8 +20,8 @@ export function retainEdits(requests: NestedRequests, key: string, edits: Object
 }
 
 /** Returns the edits that were stored before this request. */
-export function readRetainedEdits({ host, scope }: NestedRequests, key: string): ObjectEdits {
-  const stored = host.state(scope.mounts.service).get(retainedEditsPrefix + key);
+export function readRetainedEdits({ runtime, scope }: NestedRequests, key: string): ObjectEdits {
+  const stored = runtime.state(scope.mounts.service).get(retainedEditsPrefix + key);
   return stored === undefined ? noEdits : JSON.parse(Buffer.from(stored).toString());
 }
 

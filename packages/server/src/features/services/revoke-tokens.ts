@@ -8,12 +8,16 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ServiceFact } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs, readTokenScan, revocationPrefix, scanPrefix } from '../../apply/services/records.ts';
 import { keysPerExpirySweepMax } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isRevokedWithService } from '../../request/service-tokens.ts';
 
 /** Runs a timer of the service mount. The tokens of a deleted or moved service are invalid already; deleting them ends their leases. */
-export async function runRevocationTimer(host: StateReader, call: Call, key: string): Promise<Decision<ServiceFact>> {
-  if (key.startsWith(scanPrefix)) return await scanTokens(host, call, key.slice(scanPrefix.length));
+export async function runRevocationTimer(
+  runtime: StateReader,
+  call: Call,
+  key: string,
+): Promise<Decision<ServiceFact>> {
+  if (key.startsWith(scanPrefix)) return await scanTokens(runtime, call, key.slice(scanPrefix.length));
   const name = key.slice(revocationPrefix.length);
   return {
     facts: readRevokedMs(call.state, name) === undefined ? [] : [{ type: 'revocationExpired', name }],
@@ -22,9 +26,9 @@ export async function runRevocationTimer(host: StateReader, call: Call, key: str
 }
 
 /** Examines the next page of an auth mount's tokens. One pass serves all services. */
-async function scanTokens(host: StateReader, call: Call, loginMount: string): Promise<Decision<ServiceFact>> {
+async function scanTokens(runtime: StateReader, call: Call, loginMount: string): Promise<Decision<ServiceFact>> {
   const reason = 'a revoked token stays revoked, and a later revocation causes another pass';
-  const untracked: Pick<StateReader, 'state'> = { state: (mount) => ignoreConflicts(host.state(mount), reason) };
+  const untracked: Pick<StateReader, 'state'> = { state: (mount) => ignoreConflicts(runtime.state(mount), reason) };
   const scan = readTokenScan(untracked.state(call.mount.id), loginMount);
   if (scan === undefined) return { reply: {} };
   const [tokens, prefix] = [untracked.state(clusterMounts.token), tokensByAuthMountPrefix(loginMount)];

@@ -16,7 +16,7 @@ import { parseDefinition } from '@lockstep/service/parse-definition';
 import { serviceEngine } from '../../apply/services/engine.ts';
 import { type ServiceFact, serviceFacts } from '../../apply/services/facts.generated.ts';
 import { servicePrefix } from '../../apply/services/records.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
@@ -42,13 +42,18 @@ const writeFields = {
 };
 
 /** Returns the routes. They use the state of the namespace's service mount. */
-export function createServiceRoutes(host: Host, diagnosisRoutes: readonly Route<never>[]): Engine {
+export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly Route<never>[]): Engine {
   return defineEngine<ServiceFact>({
     kind: serviceEngine.kind,
     description: serviceEngine.description,
     facts: serviceFacts,
-    routes: [...createChangeRoutes(host), ...createReadRoutes(host), ...createOwnerRoutes(host), ...diagnosisRoutes],
-    due: (call, key) => runRevocationTimer(host, call, key),
+    routes: [
+      ...createChangeRoutes(runtime),
+      ...createReadRoutes(runtime),
+      ...createOwnerRoutes(runtime),
+      ...diagnosisRoutes,
+    ],
+    due: (call, key) => runRevocationTimer(runtime, call, key),
     timers: [{ prefix: '', class: 'exempt' }],
     apply: () => {
       throw new Error('services are applied by the service engine');
@@ -56,7 +61,7 @@ export function createServiceRoutes(host: Host, diagnosisRoutes: readonly Route<
   });
 }
 
-function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
+function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
     route({
       operation: 'write',
@@ -67,7 +72,7 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
       handle: (call, { name: service, dry_run: isDryRun, body, ...definition }) => {
         requireFactVersion(call, serviceFactVersion, 'a service');
         const unknown = { ...body, name: undefined, dry_run: undefined };
-        return writeService(host, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
+        return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },
     }),
     route({
@@ -78,7 +83,7 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
         name,
         version: integerField({ description: 'Version of the definition that was reviewed', required: true }),
       },
-      handle: (call, fields) => confirmService(host, call, fields.name, fields.version),
+      handle: (call, fields) => confirmService(runtime, call, fields.name, fields.version),
     }),
     route({
       operation: 'delete',
@@ -86,12 +91,12 @@ function createChangeRoutes(host: Host): readonly Route<ServiceFact>[] {
       summary: 'Delete a service with its policy and roles, and revoke its tokens',
       fields: { name },
       isPriority: true,
-      handle: (call, fields) => deleteService(host, call, fields.name),
+      handle: (call, fields) => deleteService(runtime, call, fields.name),
     }),
   ];
 }
 
-function createReadRoutes(host: Host): readonly Route<ServiceFact>[] {
+function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
     route({
       operation: 'read',
@@ -100,7 +105,7 @@ function createReadRoutes(host: Host): readonly Route<ServiceFact>[] {
       fields: { name },
       handle: (call, fields) => {
         const scope = getCallScope(call);
-        return { reply: { data: formatService(host, scope, requireService(host, scope, fields.name)) } };
+        return { reply: { data: formatService(runtime, scope, requireService(runtime, scope, fields.name)) } };
       },
     }),
     route({
@@ -109,14 +114,14 @@ function createReadRoutes(host: Host): readonly Route<ServiceFact>[] {
       summary: 'List the services that the token can read',
       fields: listPageFields,
       isPublic: true,
-      handle: async (call, page) => ({ reply: { data: await listServices(host, call, page) } }),
+      handle: async (call, page) => ({ reply: { data: await listServices(runtime, call, page) } }),
     }),
     route({
       operation: 'list',
       path: 'host-groups',
       summary: 'List the host groups, with their services, policies and roles',
       fields: listPageFields,
-      handle: async (call, page) => ({ reply: { data: await listHostGroups(host, call, page) } }),
+      handle: async (call, page) => ({ reply: { data: await listHostGroups(runtime, call, page) } }),
     }),
   ];
 }

@@ -9,11 +9,11 @@ import { findMountByPath, readMountTable } from '@lockstep/engine-system/mount-t
 import { serviceAliasPrefix } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { ServiceError } from '@lockstep/service/service-error';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { readMfaConfigs } from '../../request/login/mfa-constraints.ts';
 import type { Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../access/credentials.ts';
-import { isEntityContained } from '../access/holder.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { isEntityContained } from '../inventory/holder.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -24,10 +24,10 @@ interface PlacedService {
 }
 
 /** Returns the alias with which a service logs in. Its first login creates it. */
-export function findServiceAlias(host: Reader, scope: Scope, service: PlacedService): Alias | undefined {
+export function findServiceAlias(runtime: Reader, scope: Scope, service: PlacedService): Alias | undefined {
   const place = service.definition.runs_on;
-  return findAliasByName(host.state(scope.mounts.identity), {
-    mountAccessor: findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.accessor ?? '',
+  return findAliasByName(runtime.state(scope.mounts.identity), {
+    mountAccessor: findMountByPath(runtime.state(scope.mounts.system), getLoginMount(place))?.view.accessor ?? '',
     name: getAliasName(service, 'hosts' in place),
     isGroupAlias: false,
   });
@@ -39,16 +39,21 @@ export function findServiceAlias(host: Reader, scope: Scope, service: PlacedServ
  *
  * @throws {ServiceError} `denied` if the entity of the service's name in any auth mount is edited or contained.
  */
-export async function requireUneditedEntities(host: StateReader, scope: Scope, service: PlacedService): Promise<void> {
-  const state = host.state(scope.mounts.identity);
+export async function requireUneditedEntities(
+  runtime: StateReader,
+  scope: Scope,
+  service: PlacedService,
+): Promise<void> {
+  const state = runtime.state(scope.mounts.identity);
   const aliases = ignoreConflicts(state, 'a login may create an alias at any time, and an edit changes the entity');
-  for (const { kind, accessor: mountAccessor } of readMountTable(host.state(scope.mounts.system)).mounts) {
+  for (const { kind, accessor: mountAccessor } of readMountTable(runtime.state(scope.mounts.system)).mounts) {
     if (!['jwt', 'oidc', 'kubernetes', 'spiffe'].includes(kind)) continue;
     const name = getAliasName(service, kind === 'spiffe');
     const alias = findAliasByName(aliases, { mountAccessor, name, isGroupAlias: false });
     if (alias === undefined) continue;
     const id = alias.ownerId;
-    if (!(isEdited(state, alias) || isEntityContained(host, scope, id) || (await isListed(host, scope, id)))) continue;
+    if (!(isEdited(state, alias) || isEntityContained(runtime, scope, id) || (await isListed(runtime, scope, id))))
+      continue;
     const rule = `would log in as the entity ${id}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
     throw new ServiceError(service.name, ['runs_on'], rule, 'denied');
   }
@@ -59,16 +64,18 @@ function getAliasName({ name, delivery }: PlacedService, isOnHosts: boolean): st
 }
 
 /** Reports whether an OIDC assignment, an MFA enforcement or a group of a descendant namespace lists an entity. */
-async function isListed(host: StateReader, home: Scope, id: string): Promise<boolean> {
-  const own = getScanState(host, home.mounts.identity);
+async function isListed(runtime: StateReader, home: Scope, id: string): Promise<boolean> {
+  const own = getScanState(runtime, home.mounts.identity);
   const isAssigned = (name: string): boolean => findAssignment(own, name)?.entityIds.includes(id) === true;
   if ((await filterYielding(listNames(own, 'assignment'), isAssigned)).length > 0) return true;
   if (
-    readMfaConfigs(host, home).some(({ enforcements }) => enforcements.some(({ entityIds }) => entityIds.includes(id)))
+    readMfaConfigs(runtime, home).some(({ enforcements }) =>
+      enforcements.some(({ entityIds }) => entityIds.includes(id)),
+    )
   )
     return true;
-  for await (const { mounts } of scanScopes(host, home))
-    if (listDirectGroups(getScanState(host, mounts.identity), id).length > 0) return true;
+  for await (const { mounts } of scanScopes(runtime, home))
+    if (listDirectGroups(getScanState(runtime, mounts.identity), id).length > 0) return true;
   return false;
 }
 

@@ -16,7 +16,7 @@ import { type ParsedService, parseDefinition } from '@lockstep/service/parse-def
 import { ServiceError } from '@lockstep/service/service-error';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
@@ -38,16 +38,16 @@ import { requireUneditedEntities } from './service-entity.ts';
  * @throws {ServiceError}
  */
 export async function writeService(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   service: ParsedService,
   { isDryRun }: { readonly isDryRun: boolean },
 ): Promise<Decision<ServiceFact>> {
   const { name, definition } = service;
-  const requests = new NestedRequests(host, call);
-  const before = readService(host, requests.scope, name);
+  const requests = new NestedRequests(runtime, call);
+  const before = readService(runtime, requests.scope, name);
   for (const owner of new Set([before?.definition.owner ?? definition.owner, definition.owner]))
-    requireMembership(host, call, name, owner);
+    requireMembership(runtime, call, name, owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)
     throw new ServiceError(
       name,
@@ -68,12 +68,12 @@ export async function writeService(
   const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
   const content = { ...buildRecord(requests, service, expansion, before), derived };
   const record = { ...content, ...recordAuthor(call, before, { ...content, hasMoved }) };
-  const finding = checkAuthors(host, call, record);
+  const finding = checkAuthors(runtime, call, record);
   if (finding !== undefined) requests.warnings.push(`${finding.message}; ${finding.next_step}`);
-  const reply = buildReply(requests, formatService(host, requests.scope, toStoredService(record)));
+  const reply = buildReply(requests, formatService(runtime, requests.scope, toStoredService(record)));
   const rescans = hasMoved
-    ? await buildRescans(host, call, before)
-    : buildSuspensionRescans(host, call, before, record);
+    ? await buildRescans(runtime, call, before)
+    : buildSuspensionRescans(runtime, call, before, record);
   const parentFacts = [...rescans, ...(await requests.finish())];
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
@@ -89,14 +89,14 @@ export async function writeService(
  * @param version - The version that the caller has reviewed.
  */
 export async function confirmService(
-  host: Host,
+  runtime: Runtime,
   call: Call,
   name: string,
   version: number,
 ): Promise<Decision<ServiceFact>> {
-  const requests = new NestedRequests(host, call);
-  const service = requireService(host, requests.scope, name);
-  requireMembership(host, call, name, service.definition.owner);
+  const requests = new NestedRequests(runtime, call);
+  const service = requireService(runtime, requests.scope, name);
+  requireMembership(runtime, call, name, service.definition.owner);
   if (version !== service.version)
     throw new ServiceError(
       name,
@@ -109,7 +109,7 @@ export async function confirmService(
     return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
   await expandIfAllowed(requests, parseDefinition(name, service.definition));
   // A token with only a link to the service would become valid again.
-  const revocations = isSuspended(host, requests.scope.id, service) ? [buildRevocation(service)] : [];
+  const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(service)] : [];
   return {
     facts: [{ type: 'serviceWritten', ...service, ...authorship }, ...revocations],
     events: [buildEvent('write', name)],
@@ -118,17 +118,17 @@ export async function confirmService(
 }
 
 /** Deletes a service and its derived objects, and revokes its tokens. Succeeds if the service does not exist. */
-export async function deleteService(host: Host, call: Call, name: string): Promise<Decision<ServiceFact>> {
-  const requests = new NestedRequests(host, call);
-  const service = readService(host, requests.scope, name);
+export async function deleteService(runtime: Runtime, call: Call, name: string): Promise<Decision<ServiceFact>> {
+  const requests = new NestedRequests(runtime, call);
+  const service = readService(runtime, requests.scope, name);
   if (service === undefined) return { reply: {} };
   const { owner, runs_on: place } = service.definition;
-  requireMembership(host, call, name, owner);
+  requireMembership(runtime, call, name, owner);
   await deleteObjects(requests, service.derived);
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
     facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: [...(await buildRescans(host, call, service)), ...(await requests.finish())],
+    parentFacts: [...(await buildRescans(runtime, call, service)), ...(await requests.finish())],
     events: [buildEvent('delete', name)],
     reply: {},
   };
@@ -136,20 +136,20 @@ export async function deleteService(host: Host, call: Call, name: string): Promi
 
 /** The policies are checked before the roles are read, so that an error says nothing about a role that the caller cannot use. */
 async function expandIfAllowed(requests: NestedRequests, service: ParsedService): Promise<ServiceExpansion> {
-  const { host, call, scope } = requests;
+  const { runtime, call, scope } = requests;
   const { name, definition } = service;
-  const needs = listNeeds(service, createMountFinder(host, scope));
-  const [violation] = listOwnerViolations(host, scope, { name, owner: definition.owner, needs });
+  const needs = listNeeds(service, createMountFinder(runtime, scope));
+  const [violation] = listOwnerViolations(runtime, scope, { name, owner: definition.owner, needs });
   if (violation !== undefined) throw violation;
-  requireAllowedPlace(host, call, service);
-  requireCallerHasNeeds(host, call, name, needs);
+  requireAllowedPlace(runtime, call, service);
+  requireCallerHasNeeds(runtime, call, name, needs);
   for (const need of needs) {
-    const rule = need.kind === 'certificate' ? findNameViolation(host, scope, need) : undefined;
+    const rule = need.kind === 'certificate' ? findNameViolation(runtime, scope, need) : undefined;
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
   const environment = await loadEnvironment(requests, needs);
-  const expansion = expandService(service, environment, createOwnerCheck(host, scope, definition.owner));
-  requireCallerHasNeeds(host, call, name, expansion.reports);
+  const expansion = expandService(service, environment, createOwnerCheck(runtime, scope, definition.owner));
+  requireCallerHasNeeds(runtime, call, name, expansion.reports);
   for (const path of expansion.omittedReports)
     requests.warnings.push(
       `a CA rotation will not wait for the service; grant its owner "update" and "delete" on "${path}", and write it again`,
@@ -173,7 +173,7 @@ async function writeObjects(
 
 /** Reports whether a write gives a service's name to a new owner, place or entity. Throws if the caller may not do that. */
 async function checkTransfer(
-  { host, call, scope }: NestedRequests,
+  { runtime, call, scope }: NestedRequests,
   service: ParsedService & ServiceExpansion,
   before: StoredService | undefined,
 ): Promise<boolean> {
@@ -181,8 +181,8 @@ async function checkTransfer(
   const isSame =
     before?.definition.owner === owner &&
     isDeepStrictEqual(before.definition.runs_on, place) &&
-    before.loginMount === findMountByPath(host.state(scope.mounts.system), getLoginMount(place))?.view.id;
-  if (!isSame && call.caller?.hasSudo !== true) await requireUneditedEntities(host, scope, service);
+    before.loginMount === findMountByPath(runtime.state(scope.mounts.system), getLoginMount(place))?.view.id;
+  if (!isSame && call.caller?.hasSudo !== true) await requireUneditedEntities(runtime, scope, service);
   return !isSame;
 }
 
@@ -204,13 +204,13 @@ async function updateHostGroups(
 }
 
 function buildRecord(
-  { host, call, scope }: NestedRequests,
+  { runtime, call, scope }: NestedRequests,
   { name, definition }: ParsedService,
   { delivery, watched, pkiMounts }: ServiceExpansion,
   before: StoredService | undefined,
 ): Omit<ServiceRecord, 'derived' | keyof Authorship> {
   const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
-  const loginMount = findMountByPath(host.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
+  const loginMount = findMountByPath(runtime.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');
   const isSame = before?.definitionJson === definitionJson && before.deliveryJson === deliveryJson;
   return {

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import type { CarryoverHost } from '../containment/carryover.ts';
+import type { CarryoverRuntime } from '../containment/carryover.ts';
 import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
@@ -110,7 +110,7 @@ export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pull: SnapshotDownloader;
-  readonly host: CarryoverHost;
+  readonly runtime: CarryoverRuntime;
   readonly log: Logger;
   readonly opened: AsyncDisposableStack;
   readonly wallMs: () => number;
@@ -125,10 +125,10 @@ export function createSnapshotServices(
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
 } {
-  const { config, consensus, host, machine } = deps;
+  const { config, consensus, runtime, machine } = deps;
   const saver = new SnapshotSaver({
     ...deps,
-    factVersion: () => host.factVersion,
+    factVersion: () => runtime.factVersion,
     logTimeMs: machine.lastClusterTimeMs,
     timeOffsetMs: machine.timeOffsetMs,
     nodeName: config.node.name,
@@ -136,7 +136,7 @@ export function createSnapshotServices(
   });
   const carryover = new MembershipPreserver({
     dataDirectory: config.dataDirectory,
-    host,
+    runtime,
     isSealed: () => deps.sealController.isSealed,
     listMembers: () => listMemberIds(consensus.status().membership),
     readBootstrapCa,
@@ -149,7 +149,10 @@ export function createSnapshotServices(
     carryover,
     clusterId: config.clusterId,
     leaderAddress: () => findLeaderAddress(consensus.status()),
-    readTime: async () => ({ nowMs: await host.confirmRead(performance.now() + requestDeadlineMs), ...host.time }),
+    readTime: async () => ({
+      nowMs: await runtime.confirmRead(performance.now() + requestDeadlineMs),
+      ...runtime.time,
+    }),
   });
   return { saver, restorer };
 }

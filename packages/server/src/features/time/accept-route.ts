@@ -4,9 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { Consensus } from '@lockstep/core/port';
 import { clockAcceptPollMs, memberDiagnosticsTimeoutMs, requestDeadlineMs, timeRewindMsMin } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
-import type { MemberQueries } from '../cluster/member-queries.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
 import { type RewindContext, timeCorrectionFields } from './rewind-route.ts';
 import { formatClockSurvey } from './survey-clocks.ts';
 
@@ -28,7 +28,7 @@ export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<Acce
   isPriority: true,
   fields: timeCorrectionFields,
   handle: async (node, { dry_run: isDryRun }, { request }): Promise<Reply> => {
-    requireFactVersion(node.host, acceptFactVersion, 'accepting a clock step');
+    requireFactVersion(node.runtime, acceptFactVersion, 'accepting a clock step');
     const survey = await node.surveyClocks(request.signal);
     if (survey.leadMs === undefined)
       throw new LockstepError(
@@ -38,20 +38,20 @@ export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<Acce
     const stepMs = -survey.leadMs < timeRewindMsMin ? 0 : -survey.leadMs;
     if (stepMs > 0 && !isDryRun) {
       await node.acceptClockStep(survey.nowMs + stepMs, request.signal);
-      await waitForTime(node.host, survey.nowMs + stepMs);
+      await waitForTime(node.runtime, survey.nowMs + stepMs);
     }
     return { data: { ...formatClockSurvey(survey), step_seconds: Math.round(stepMs / 1000) } };
   },
 });
 
 /** Waits until the leader has polled the voters' clocks again. */
-async function waitForTime(host: Pick<LogWriter, 'confirmRead'>, timeMs: number): Promise<void> {
+async function waitForTime(runtime: Pick<LogWriter, 'confirmRead'>, timeMs: number): Promise<void> {
   const deadline = performance.now() + requestDeadlineMs;
   const createError = (cause?: unknown): LockstepError =>
     new LockstepError('outcome-unknown', 'the cluster time has not reached the clocks yet; run the command again', {
       cause,
     });
-  while ((await host.confirmRead(deadline).catch((cause: unknown) => Promise.reject(createError(cause)))) < timeMs) {
+  while ((await runtime.confirmRead(deadline).catch((cause: unknown) => Promise.reject(createError(cause)))) < timeMs) {
     if (performance.now() > deadline) throw createError();
     await setTimeout(clockAcceptPollMs);
   }

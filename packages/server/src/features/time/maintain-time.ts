@@ -2,7 +2,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { jobRunTimeStoragePrefix, type ScheduledJobId } from '@lockstep/storage/schedule-index';
 import { readTimeCheckpoint, timerSearchStorageKey } from '../../apply/cluster-time.ts';
 import { timeCheckpointIntervalMs, timersExaminedPerRoundMax } from '../../limits.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
 import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
@@ -15,20 +15,23 @@ import type { Logger } from '../../telemetry/log.ts';
  *
  * @returns The number of timers that it examined. Call it again at once unless that is 0.
  */
-export async function maintainClusterTime(host: EngineRunner, log: Logger, deadline: number): Promise<number> {
-  const now = await host.confirmRead(deadline);
-  if (host.factVersion < 6) return 0;
-  const lastMs = readTimeCheckpoint(host.state(internalMountId))?.atMs;
+export async function maintainClusterTime(runtime: EngineRunner, log: Logger, deadline: number): Promise<number> {
+  const now = await runtime.confirmRead(deadline);
+  if (runtime.factVersion < 6) return 0;
+  const lastMs = readTimeCheckpoint(runtime.state(internalMountId))?.atMs;
   if (lastMs === undefined || now >= lastMs + timeCheckpointIntervalMs)
-    await host.recordFacts({ facts: [toHostFactRecord(host, { type: 'timeCheckpointed' })], expects: [] }, deadline);
+    await runtime.recordFacts(
+      { facts: [toHostFactRecord(runtime, { type: 'timeCheckpointed' })], expects: [] },
+      deadline,
+    );
   if (lastMs !== undefined && now - lastMs > ignoredTimeGapMsMax)
     log.warn('time-gap', { from: new Date(lastMs).toISOString(), to: new Date(now).toISOString() });
-  return await wakeCalendarTimers(host, deadline);
+  return await wakeCalendarTimers(runtime, deadline);
 }
 
-async function wakeCalendarTimers(host: EngineRunner, deadline: number): Promise<number> {
+async function wakeCalendarTimers(runtime: EngineRunner, deadline: number): Promise<number> {
   const [mount, key, prefix] = [internalMountId, timerSearchStorageKey, jobRunTimeStoragePrefix];
-  const state = host.state(mount);
+  const state = runtime.state(mount);
   const from = state.get(key);
   if (from === undefined) return 0;
   const expects = [{ kind: 'unchanged', mount, key, version: state.version(key) }] as const;
@@ -38,12 +41,12 @@ async function wakeCalendarTimers(host: EngineRunner, deadline: number): Promise
   for (const stored of keys) {
     const slash = stored.indexOf('/', prefix.length);
     const job = { mount: stored.slice(prefix.length, slash), key: stored.slice(slash + 1) };
-    const timers = findEngineForScheduledJob(host, job.mount)?.engine.timers ?? [];
+    const timers = findEngineForScheduledJob(runtime, job.mount)?.engine.timers ?? [];
     if (findTimerRule(timers, job.key)?.isCalendar === true) jobs.push(job);
     // "0" follows "/", so the search skips the rest of a mount without calendar timers, such as all leases.
     next = timers.some((rule) => rule.isCalendar === true) ? `${stored}\0` : `${prefix}${job.mount}0`;
   }
-  const facts = [toHostFactRecord(host, { type: 'calendarTimersWoken', jobs, next })];
-  await host.recordFacts({ facts, expects }, deadline);
+  const facts = [toHostFactRecord(runtime, { type: 'calendarTimersWoken', jobs, next })];
+  await runtime.recordFacts({ facts, expects }, deadline);
   return keys.length;
 }

@@ -5,7 +5,7 @@ import { booleanField, refuseNulls } from '@lockstep/contract/fields';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
 import { requestDeadlineMs, timeRewindMsMin, timeRewindTargetMsMin } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
@@ -13,7 +13,7 @@ import { breakGlassFields } from '../seals/break-glass.ts';
 import { type ClockSurvey, type ClockSurveyor, formatClockSurvey } from './survey-clocks.ts';
 
 export interface RewindContext {
-  readonly host: LogWriter;
+  readonly runtime: LogWriter;
   readonly surveyClocks: ClockSurveyor;
   readonly log: Logger;
 }
@@ -33,7 +33,7 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
   fields: timeCorrectionFields,
   handle: async (node, { dry_run: isDryRun }, { request }): Promise<Reply> => {
     const survey = await node.surveyClocks(request.signal);
-    const byMs = isDryRun ? planRewindMs(node.host, survey) : await rewindClusterTime(node, survey);
+    const byMs = isDryRun ? planRewindMs(node.runtime, survey) : await rewindClusterTime(node, survey);
     return { data: { ...formatClockSurvey(survey), rewind_seconds: Math.round(byMs / 1000) } };
   },
 });
@@ -43,7 +43,7 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
  *
  * @throws {LockstepError} `failed-precondition` without a majority of plausible clocks, or before the upgrade is finished.
  */
-export function planRewindMs(host: Pick<LogWriter, 'factVersion'>, { nowMs, leadMs }: ClockSurvey): number {
+export function planRewindMs(runtime: Pick<LogWriter, 'factVersion'>, { nowMs, leadMs }: ClockSurvey): number {
   if (leadMs === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -55,18 +55,18 @@ export function planRewindMs(host: Pick<LogWriter, 'factVersion'>, { nowMs, lead
       'failed-precondition',
       `the voters' clocks show ${new Date(nowMs - leadMs).toISOString()}, which is before this program was built; correct them`,
     );
-  requireFactVersion(host, 6, 'setting the time back');
+  requireFactVersion(runtime, 6, 'setting the time back');
   return leadMs;
 }
 
 /** Sets the cluster time back as {@link planRewindMs} says, and returns the amount. Throws `contended` after a concurrent rewind. */
-export async function rewindClusterTime({ host, log }: RewindContext, survey: ClockSurvey): Promise<number> {
-  const byMs = planRewindMs(host, survey);
+export async function rewindClusterTime({ runtime, log }: RewindContext, survey: ClockSurvey): Promise<number> {
+  const byMs = planRewindMs(runtime, survey);
   if (byMs === 0) return 0;
   const { nowMs, rewindsVersion: version } = survey;
-  const facts = [toHostFactRecord(host, { type: 'timeRewound', byMs })];
+  const facts = [toHostFactRecord(runtime, { type: 'timeRewound', byMs })];
   const expects = [{ kind: 'unchanged', mount: internalMountId, key: rewindsStorageKey, version }] as const;
-  await host.recordFacts({ facts, expects, decidedMs: nowMs }, performance.now() + requestDeadlineMs);
+  await runtime.recordFacts({ facts, expects, decidedMs: nowMs }, performance.now() + requestDeadlineMs);
   log.warn('time-rewound', { from: new Date(nowMs).toISOString(), to: new Date(nowMs - byMs).toISOString() });
   return byMs;
 }

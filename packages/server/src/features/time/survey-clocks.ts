@@ -4,8 +4,8 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
 import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { memberDiagnosticsTimeoutMs, requestDeadlineMs } from '../../limits.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
-import type { MemberQueries } from '../cluster/member-queries.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
+import type { MemberQueries } from '../../background/member-queries.ts';
 
 /** The cluster time, compared with the voters' wall clocks. */
 export interface ClockSurvey {
@@ -31,7 +31,7 @@ interface SurveyDependencies {
 /** Serves this node's unfiltered wall clock to the other members, and returns the function that reads all of them. */
 export function defineClockSurvey(
   { memberQueries, consensus, wallMs }: SurveyDependencies,
-  host: LogWriter,
+  runtime: LogWriter,
 ): ClockSurveyor {
   const query = memberQueries.define(consensus, {
     topic: 'clock',
@@ -43,14 +43,14 @@ export function defineClockSurvey(
     const { members, membership } = consensus.status();
     const voters = members.filter(({ node }) => membership.voters.includes(node));
     const outcomes = await query(voters, () => ({}), signal);
-    const nowMs = await host.confirmRead(performance.now() + requestDeadlineMs);
+    const nowMs = await runtime.confirmRead(performance.now() + requestDeadlineMs);
     const clocks = outcomes
       .filter((outcome) => outcome.kind === 'clock')
       .map((outcome) => ({
         name: outcome.node.name,
         leadMs: Math.round(nowMs - outcome.wallMs - (performance.now() - outcome.receivedAtMs)),
       }));
-    const state = host.state(internalMountId);
+    const state = runtime.state(internalMountId);
     return {
       nowMs,
       stableMs: nowMs - sumTimeGaps(listTimeGaps(state, nowMs)),

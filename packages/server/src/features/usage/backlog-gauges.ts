@@ -5,7 +5,7 @@ import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/sc
 import { Gauge, type Registry } from 'prom-client';
 import { listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
@@ -45,7 +45,7 @@ export function registerOverdueWorkGauges(
       registers: [registry],
       collect: async () => {
         if (!isReporting() || source.sealController.isSealed) return gauge.reset();
-        for (const index of listWorkIndexes(source.host)) {
+        for (const index of listWorkIndexes(source.runtime)) {
           const value = await read(index, source.wallMs());
           if (value !== undefined) gauge.set({ kind: index.kind }, value);
         }
@@ -58,7 +58,9 @@ export function registerOverdueWorkGauges(
     registers: [registry],
     collect: async () => {
       if (!isReporting() || source.sealController.isSealed) return limits.remove();
-      limits.set((await listIssuanceLimits(source.host.state(internalMountId), source.wallMs(), keysPerRead)).length);
+      limits.set(
+        (await listIssuanceLimits(source.runtime.state(internalMountId), source.wallMs(), keysPerRead)).length,
+      );
     },
   });
 }
@@ -66,19 +68,19 @@ export function registerOverdueWorkGauges(
 /** Registers the gauge that shows whether the cluster awaits `lockstep lease resume`. A sealed node omits it. */
 export function registerPauseGauge(
   registry: Registry,
-  host: Pick<StateReader, 'areExternalCallsAllowed'>,
+  runtime: Pick<StateReader, 'areExternalCallsAllowed'>,
   isReadable: () => boolean,
 ): void {
   const gauge: Gauge = new Gauge({
     name: 'lockstep_leases_paused',
     help: '1 while lease expiry and password rotation await `lockstep lease resume`',
     registers: [registry],
-    collect: () => (isReadable() ? gauge.set(Number(!host.areExternalCallsAllowed())) : gauge.remove()),
+    collect: () => (isReadable() ? gauge.set(Number(!runtime.areExternalCallsAllowed())) : gauge.remove()),
   });
 }
 
-function listWorkIndexes(host: GaugeDependencies['host']): readonly WorkIndex[] {
-  const [jobs, tokens] = [host.state(internalMountId), host.state(clusterMounts.token)];
+function listWorkIndexes(runtime: GaugeDependencies['runtime']): readonly WorkIndex[] {
+  const [jobs, tokens] = [runtime.state(internalMountId), runtime.state(clusterMounts.token)];
   const rewoundMs = readTotalRewoundMs(jobs);
   return [
     {

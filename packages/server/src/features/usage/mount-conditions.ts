@@ -9,13 +9,13 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
 import { parseStandbyCheckKey } from '../../apply/job-delays.ts';
 import { conditionMountsPerListMax } from '../../limits.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope } from '../../request/scope.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
 type HostState = Pick<StateReader, 'state'>;
 
-export function registerMountConditionGauge(registry: Registry, { sealController, host }: GaugeDependencies): void {
+export function registerMountConditionGauge(registry: Registry, { sealController, runtime }: GaugeDependencies): void {
   const gauge: Gauge<'condition'> = new Gauge({
     name: 'lockstep_mount_conditions',
     help: 'CA rotations and trust bundles that need an operator, in all namespaces; sys/mount-conditions lists them',
@@ -23,32 +23,32 @@ export function registerMountConditionGauge(registry: Registry, { sealController
     registers: [registry],
     collect: () => {
       if (sealController.isSealed) return gauge.reset();
-      const counts = countMountConditions(host.state(internalMountId));
+      const counts = countMountConditions(runtime.state(internalMountId));
       for (const condition of mountConditions) gauge.set({ condition }, counts.get(condition) ?? 0);
     },
   });
 }
 
-export function createMountConditionsRoute(host: HostState): Route<never> {
+export function createMountConditionsRoute(runtime: HostState): Route<never> {
   return createRouteFactory<never>()({
     operation: 'read',
     path: 'mount-conditions',
     summary: 'List the CA rotations and trust bundles that need an operator, in all namespaces',
     fields: {},
     handle: async () => {
-      const state = host.state(internalMountId);
+      const state = runtime.state(internalMountId);
       const entries = await listMountConditions(state, conditionMountsPerListMax);
       const total = [...countMountConditions(state).values()].reduce((sum, count) => sum + count, 0);
-      const conditions = entries.flatMap((entry) => formatEntry(host, entry));
+      const conditions = entries.flatMap((entry) => formatEntry(runtime, entry));
       return { reply: { data: { conditions, omitted: Math.max(0, total - entries.length) } } };
     },
   });
 }
 
 /** Returns nothing for a disabled mount whose data is not yet deleted. */
-function formatEntry(host: HostState, { mount: id, path, condition }: MountConditionEntry): readonly JsonObject[] {
-  const scope = findScope(host, getMountNamespace(id));
-  const mount = scope && findMountById(host.state(scope.mounts.system), id);
+function formatEntry(runtime: HostState, { mount: id, path, condition }: MountConditionEntry): readonly JsonObject[] {
+  const scope = findScope(runtime, getMountNamespace(id));
+  const mount = scope && findMountById(runtime.state(scope.mounts.system), id);
   if (scope === undefined || mount === undefined) return [];
   // A condition about the standby region applies to the whole mount.
   return [{ path: scope.path + mount.view.path + (parseStandbyCheckKey(path) === undefined ? path : ''), condition }];

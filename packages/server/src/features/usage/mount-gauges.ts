@@ -4,13 +4,13 @@ import { MountId } from '@lockstep/contract/ids';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { Gauge, type Registry } from 'prom-client';
 import * as engines from '../../engines.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { rootScope } from '../../request/scope.ts';
 
 export interface GaugeDependencies {
   /** A sealed node cannot read the state, so it omits these gauges. */
   readonly sealController: { readonly isSealed: boolean };
-  readonly host: Pick<StateReader, 'state'>;
+  readonly runtime: Pick<StateReader, 'state'>;
   readonly wallMs: () => number;
 }
 
@@ -50,12 +50,12 @@ export function registerCircuitBreakerGauge(registry: Registry, count: () => num
 async function combineOverMounts(
   engine: Engine,
   { read, combine = (a, b) => a + b }: EngineGauge,
-  { host, wallMs }: GaugeDependencies,
+  { runtime, wallMs }: GaugeDependencies,
 ): Promise<ReadonlyMap<string, number>> {
   const sums = new Map<string, number>();
-  for (const mount of readMountTable(host.state(rootScope.mounts.system)).mounts) {
+  for (const mount of readMountTable(runtime.state(rootScope.mounts.system)).mounts) {
     if (mount.kind !== engine.kind || getMountClass(mount) !== engine.class) continue;
-    const found = await read(host.state(MountId(mount.id)), wallMs());
+    const found = await read(runtime.state(MountId(mount.id)), wallMs());
     for (const [value, count] of Object.entries(found)) {
       const before = sums.get(value);
       sums.set(value, before === undefined ? count : combine(before, count));

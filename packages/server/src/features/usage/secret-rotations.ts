@@ -10,13 +10,13 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
 import { dueSecretsExaminedMax, dueSecretsPerListMax, rotationNoticeSeconds } from '../../limits.ts';
-import type { Authorizer } from '../../request/host-interfaces.ts';
+import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { listKvMounts } from '../../request/kv-path.ts';
 import { findScope, isWithin, listEnclosingTenants, type Scope } from '../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
-export function createSecretRotationsRoute(host: Authorizer): Route<never> {
+export function createSecretRotationsRoute(runtime: Authorizer): Route<never> {
   return createRouteFactory<never>()({
     operation: 'read',
     path: 'secret-rotations',
@@ -27,14 +27,16 @@ export function createSecretRotationsRoute(host: Authorizer): Route<never> {
         default: rotationNoticeSeconds,
       }),
     },
-    handle: async (call, { within }) => ({ reply: { data: await buildReport(host, call, call.now + within * 1000) } }),
+    handle: async (call, { within }) => ({
+      reply: { data: await buildReport(runtime, call, call.now + within * 1000) },
+    }),
   });
 }
 
 /** Registers the gauge of due secrets. Only the leader reports it. */
 export function registerSecretRotationGauge(
   registry: Registry,
-  { sealController, host, wallMs }: GaugeDependencies,
+  { sealController, runtime, wallMs }: GaugeDependencies,
   isReporting: () => boolean,
 ): void {
   const gauge: Gauge<'state'> = new Gauge({
@@ -45,7 +47,7 @@ export function registerSecretRotationGauge(
     collect: async () => {
       if (!isReporting() || sealController.isSealed) return gauge.reset();
       const nowMs = wallMs();
-      const due = await listDue(host.state(internalMountId), nowMs + rotationNoticeSeconds * 1000);
+      const due = await listDue(runtime.state(internalMountId), nowMs + rotationNoticeSeconds * 1000);
       const overdue = due.filter(({ dueMs }) => dueMs <= nowMs).length;
       gauge.set({ state: 'overdue' }, overdue);
       gauge.set({ state: 'due-soon' }, due.length - overdue);
@@ -60,13 +62,13 @@ interface DueSecret extends IndexEntry {
   readonly mount: MountView;
 }
 
-async function buildReport(host: Authorizer, call: Call, untilMs: number): Promise<JsonObject> {
-  const all = await listDue(host.state(internalMountId), untilMs);
+async function buildReport(runtime: Authorizer, call: Call, untilMs: number): Promise<JsonObject> {
+  const all = await listDue(runtime.state(internalMountId), untilMs);
   const mountIds = new Set(all.map(({ path }) => path.slice(0, path.indexOf('/'))));
   // The caller's namespace comes first and uses its own indexes, so that no other tenant's secrets can displace its own.
   const namespaces = new Set([call.namespace.id, ...[...mountIds].map(getMountNamespace)]);
   const found: DueSecret[] = [];
-  for await (const secret of iterateVisible(host, call, namespaces, untilMs))
+  for await (const secret of iterateVisible(runtime, call, namespaces, untilMs))
     if (found.push(secret) > dueSecretsPerListMax) break;
   const secrets = found.slice(0, dueSecretsPerListMax).toSorted((a, b) => a.dueMs - b.dueMs);
   return {
@@ -83,7 +85,7 @@ async function buildReport(host: Authorizer, call: Call, untilMs: number): Promi
 
 /** Yields the due secrets whose metadata the caller can read, or all of them if it has `sudo`. */
 async function* iterateVisible(
-  host: Authorizer,
+  runtime: Authorizer,
   call: Call,
   namespaces: ReadonlySet<NamespaceId>,
   untilMs: number,
@@ -93,13 +95,13 @@ async function* iterateVisible(
   let examined = 0;
   for (const id of namespaces) {
     await yieldIfTimeSliceElapsed(pacer);
-    const scope = findScope(host, id);
+    const scope = findScope(runtime, id);
     if (scope === undefined || !isWithin(scope, call.namespace.id)) continue;
-    const acl = hasSudo || isLocked(host, scope) ? undefined : resolveCallerPermissions(host, call, scope)?.acl;
+    const acl = hasSudo || isLocked(runtime, scope) ? undefined : resolveCallerPermissions(runtime, call, scope)?.acl;
     const canRead = (path: string): boolean =>
       withWorkBudgetSync(() => acl?.allows(path, 'read', { parameters: {}, wrapSeconds: undefined }) === true);
-    for (const { mount } of listKvMounts(host, scope))
-      for (const entry of await listDue(host.state(mount.id), untilMs)) {
+    for (const { mount } of listKvMounts(runtime, scope))
+      for (const entry of await listDue(runtime.state(mount.id), untilMs)) {
         if (++examined > dueSecretsExaminedMax) return;
         await yieldIfTimeSliceElapsed(pacer);
         call.signal.throwIfAborted();
@@ -108,8 +110,8 @@ async function* iterateVisible(
   }
 }
 
-function isLocked(host: Authorizer, scope: Scope): boolean {
-  const state = host.state(clusterMounts.namespace);
+function isLocked(runtime: Authorizer, scope: Scope): boolean {
+  const state = runtime.state(clusterMounts.namespace);
   return listEnclosingTenants(scope).some((id) => readNamespace(state, id)?.lock !== undefined);
 }
 

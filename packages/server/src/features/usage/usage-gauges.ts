@@ -9,7 +9,7 @@ import { Gauge, type Registry } from 'prom-client';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { listIrrevocableLeases } from '../leases/maintenance-routes.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { rootScope } from '../../request/scope.ts';
 
 /**
@@ -29,35 +29,35 @@ const keysPerRead = 1_000;
  */
 export function registerUsageGauges(
   registry: Registry,
-  source: GaugeDependencies & { readonly host: StateReader },
+  source: GaugeDependencies & { readonly runtime: StateReader },
   isReporting: () => boolean,
 ): void {
-  const { host, sealController, wallMs } = source;
-  const readTenants = (): ResourceCounts => readUsage(host.state(clusterMounts.namespace), rootNamespace);
+  const { runtime, sealController, wallMs } = source;
+  const readTenants = (): ResourceCounts => readUsage(runtime.state(clusterMounts.namespace), rootNamespace);
   const rows = [
     ['lockstep_namespaces', 'Namespaces other than root', async () => readTenants().namespaces],
     [
       'vault_expire_num_leases',
       'Secret leases',
-      async () => countLeases(host.state(rootScope.mounts.lease)) + readTenants().leases,
+      async () => countLeases(runtime.state(rootScope.mounts.lease)) + readTenants().leases,
     ],
     [
       'vault_expire_num_irrevocable_leases',
       'Leases whose revocation has failed',
       cacheCount(
-        async () => (await listIrrevocableLeases(host, rootScope, { includesDescendants: true })).lease_count,
+        async () => (await listIrrevocableLeases(runtime, rootScope, { includesDescendants: true })).lease_count,
         wallMs,
       ),
     ],
     [
       'vault_token_count',
       'Stored tokens',
-      cacheCount(() => countKeys(host.state(clusterMounts.token), tokenPrefix), wallMs),
+      cacheCount(() => countKeys(runtime.state(clusterMounts.token), tokenPrefix), wallMs),
     ],
     [
       'vault_identity_num_entities',
       'Entities',
-      cacheCount(() => countKeys(host.state(rootScope.mounts.identity), entityPrefix), wallMs),
+      cacheCount(() => countKeys(runtime.state(rootScope.mounts.identity), entityPrefix), wallMs),
     ],
   ] as const;
   for (const [name, help, read] of rows) {
@@ -71,7 +71,7 @@ export function registerUsageGauges(
       },
     });
   }
-  const countUnlimited = cacheCount(() => countTokensWithoutExpiry(host.state(clusterMounts.token)), wallMs);
+  const countUnlimited = cacheCount(() => countTokensWithoutExpiry(runtime.state(clusterMounts.token)), wallMs);
   const byTtl: Gauge<'creation_ttl'> = new Gauge({
     name: 'vault_token_count_by_ttl',
     help: 'Tokens that never expire',

@@ -2,13 +2,13 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
 import { getTenantId } from '../../request/scope.ts';
-import type { LogWriter } from '../../request/host-interfaces.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../request/wrapping/wrapping-token.ts';
 import type { RequestContext } from '../../request/admitted-request.ts';
 
 /** Wraps a non-empty reply if the request has a wrapping TTL. */
 export async function wrapReplyIfRequested(
-  host: LogWriter,
+  runtime: LogWriter,
   { request, admitted, deadline }: RequestContext,
   reply: Reply,
 ): Promise<Reply> {
@@ -22,10 +22,10 @@ export async function wrapReplyIfRequested(
   const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
   const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline, signal: request.signal };
   // Another request may take the slot of a public wrapping token.
-  return await retryConflicts(host.conflicts, retried, async (retrier) => {
-    const { wrapped, facts, expects } = buildWrappingToken(host, admitted, reply, terms);
+  return await retryConflicts(runtime.conflicts, retried, async (retrier) => {
+    const { wrapped, facts, expects } = buildWrappingToken(runtime, admitted, reply, terms);
     const all = [...expects, ...retrier.expectUnreserved()];
-    await host.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline);
+    await runtime.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline);
     return { wrapped };
   });
 }

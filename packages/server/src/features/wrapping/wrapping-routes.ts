@@ -8,7 +8,7 @@ import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
-import type { TokenVerifier } from '../../request/host-interfaces.ts';
+import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
 import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';
 import { findScope, isWithin, readScope, requireAvailableScope, type Scope } from '../../request/scope.ts';
@@ -21,7 +21,7 @@ const token = textField({
 const route = createBuiltInRouteFactory<TokenFact>();
 
 /** Returns the `sys/wrapping` routes. They write to the token store's state, because unwrapping revokes a token. */
-export function wrappingRoutes(host: TokenVerifier): Engine {
+export function wrappingRoutes(runtime: TokenVerifier): Engine {
   return defineEngine<TokenFact>({
     kind: 'wrapping',
     description: 'response wrapping',
@@ -41,7 +41,7 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
         findSubject: () => ({ kind: 'wrapping-token' }),
         summary: 'Unwrap a response and revoke its wrapping token',
         fields: { token },
-        handle: (call, fields) => unwrap(requireWrapping(host, call, fields.token)),
+        handle: (call, fields) => unwrap(requireWrapping(runtime, call, fields.token)),
       }),
       route({
         operation: 'write',
@@ -49,7 +49,7 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
         summary: 'Replace a wrapping token with a new one of the same TTL',
         fields: { token },
         handle: (call, fields) => {
-          const response = requireWrapping(host, call, fields.token);
+          const response = requireWrapping(runtime, call, fields.token);
           const { found } = response;
           const path = getCreationPath(call, response);
           const terms = {
@@ -61,7 +61,7 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
           return { ...unwrap(response), builtIn: { kind: 'wrap-reply', terms } };
         },
       }),
-      ...lookupRoutes(host),
+      ...lookupRoutes(runtime),
     ],
     apply: () => {
       throw new Error('tokens are applied by their engine');
@@ -69,7 +69,7 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
   });
 }
 
-function lookupRoutes(host: TokenVerifier): readonly Route<TokenFact>[] {
+function lookupRoutes(runtime: TokenVerifier): readonly Route<TokenFact>[] {
   return (['read', 'write'] as const).map((operation) =>
     route({
       operation,
@@ -78,7 +78,7 @@ function lookupRoutes(host: TokenVerifier): readonly Route<TokenFact>[] {
       fields: { token },
       isPublic: true,
       handle: (call, fields) => {
-        const response = requireWrapping(host, call, fields.token);
+        const response = requireWrapping(runtime, call, fields.token);
         const { found } = response;
         const data = {
           creation_path: getCreationPath(call, response),
@@ -109,19 +109,19 @@ interface WrappedResponse {
   readonly reply: Reply;
 }
 
-function requireWrapping(host: TokenVerifier, call: Call, tokenText: string): WrappedResponse {
+function requireWrapping(runtime: TokenVerifier, call: Call, tokenText: string): WrappedResponse {
   const found =
     tokenText === ''
-      ? call.presentedToken && findValidToken(host, call.presentedToken, call.now)
-      : findValidTokenInField(host, tokenText, call.now);
+      ? call.presentedToken && findValidToken(runtime, call.presentedToken, call.now)
+      : findValidTokenInField(runtime, tokenText, call.now);
   if (found?.numUses !== 1) throw createInvalidWrappingTokenError();
   requireExpiryOutsideStep(call, found.expiresMs);
   // As in OpenBao, the token's holder may use it from any namespace.
-  const scope = readScope(host, getTokenNamespace(found));
-  const stored = host.state(scope.mounts.cubbyhole).get(cubbyholePrefix(found.id) + wrappedResponsePath);
-  const origin = isPublicWrappingToken(found) ? findScope(host, getPublicWrappingOrigin(found)) : scope;
+  const scope = readScope(runtime, getTokenNamespace(found));
+  const stored = runtime.state(scope.mounts.cubbyhole).get(cubbyholePrefix(found.id) + wrappedResponsePath);
+  const origin = isPublicWrappingToken(found) ? findScope(runtime, getPublicWrappingOrigin(found)) : scope;
   if (stored === undefined || origin === undefined) throw createInvalidWrappingTokenError();
-  requireAvailableScope(host, origin);
+  requireAvailableScope(runtime, origin);
   return { found, origin, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }
 

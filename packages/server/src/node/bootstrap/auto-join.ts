@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DynamicMembershipConfig } from '../config.ts';
+import type { DynamicMembershipConfig } from '../config/config.ts';
 import { setAsideFolderName } from '../../disk/set-aside.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';

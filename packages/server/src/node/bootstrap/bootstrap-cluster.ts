@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { encodePem } from '@lockstep/x509/pem';
-import { type DynamicMembershipConfig, type ConfigSource, readStartConfig } from '../config.ts';
+import { type DynamicMembershipConfig, type ConfigSource, readStartConfig } from '../config/config.ts';
 import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/cluster-ca.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';

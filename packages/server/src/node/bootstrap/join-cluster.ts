@@ -4,7 +4,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { encodePem } from '@lockstep/x509/pem';
-import type { DynamicMembershipConfig, MemberConfig } from '../config.ts';
+import type { DynamicMembershipConfig, MemberConfig } from '../config/config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
 import { generateIncarnation } from './bootstrap-cluster.ts';

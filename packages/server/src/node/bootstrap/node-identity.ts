@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
-import type { MemberConfig, TlsFiles } from '../config.ts';
+import type { MemberConfig, TlsFiles } from '../config/config.ts';
 
 // Files in `<data_dir>/identity`:
 // - `node.key`: the node's private key. Written first, and never leaves the machine.

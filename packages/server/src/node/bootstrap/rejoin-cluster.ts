@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openPromotionFiles } from '../../disk/promotion-files.ts';
 import { setAsideFolderName, setAsideNodeData } from '../../disk/set-aside.ts';
 import { decodeJoinToken } from '../../features/cluster/join-token.ts';
-import type { DynamicMembershipConfig, StartConfig } from '../config.ts';
+import type { DynamicMembershipConfig, StartConfig } from '../config/config.ts';
 import { joinCluster } from './join-cluster.ts';
 import { NodeIdentityStore } from './node-identity.ts';
 

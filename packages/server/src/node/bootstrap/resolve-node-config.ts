@@ -6,7 +6,7 @@ import type {
   ListenerConfig,
   NodeConfig,
   StartConfig,
-} from '../config.ts';
+} from '../config/config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { runAutoJoin } from './auto-join.ts';
 import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';

@@ -4,7 +4,12 @@ import { booleanField, parseFields, textField, refuseNulls } from '@lockstep/con
 import type { JsonObject } from '@lockstep/contract/json';
 import { encodePem } from '@lockstep/x509/pem';
 import { toListenerOptions } from '../api-listeners.ts';
-import type { DynamicMemberListenerConfig, DynamicMembershipConfig, ListenerConfig, ListenerTls } from '../config.ts';
+import type {
+  DynamicMemberListenerConfig,
+  DynamicMembershipConfig,
+  ListenerConfig,
+  ListenerTls,
+} from '../config/config.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
 import { startHttpListener } from '../../listeners/http/http-server.ts';

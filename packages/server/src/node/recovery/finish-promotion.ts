@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { openPromotionFiles } from '../../disk/promotion-files.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import type { NodeConfig } from '../config.ts';
+import type { NodeConfig } from '../config/config.ts';
 import { recoverNode } from './recover-node.ts';
 
 /**

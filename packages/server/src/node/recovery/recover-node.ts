@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { forceSingleNodeMembership, type ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { syncedLogStateFileName } from '@lockstep/core/log/synced-log-state-file';
-import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.ts';
+import { type MemberConfig, type NodeConfig, readStartConfig } from '../config/config.ts';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';

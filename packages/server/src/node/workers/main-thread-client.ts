@@ -15,7 +15,7 @@ import {
 } from './protocol.ts';
 import { decodeOutcome } from './relay-codec.ts';
 import { getClockOriginMs, ThreadChannel, toCloneableBytes } from './thread-channel.ts';
-import type { ExternalSignRequest } from '../../request/host-features.ts';
+import type { ExternalSignRequest } from '../../request/runtime-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 
 /** Gives a request worker the services that exist once per node: the Raft log, the audit devices and the task pool. */

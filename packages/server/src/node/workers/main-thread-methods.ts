@@ -5,7 +5,7 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMsMax } from '../../limits.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { RequestAuditor } from '../../request/audit/request-auditor.ts';
-import type { EngineRunner } from '../../request/host-interfaces.ts';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { ApiListenerHooks } from '../api-listeners.ts';
 import type { CompletedRequest } from '../node.ts';
@@ -36,16 +36,16 @@ export function createMainThreadMethods(
   { node, hooks, offload, onCompleted, onCorruption }: MainThreadComponents,
   exited: AbortSignal,
 ): Omit<MainThreadMethods, keyof RelayMethods> {
-  const { host, log } = node;
+  const { runtime, log } = node;
   return {
-    ...createTaskMethods(host, offload, exited),
+    ...createTaskMethods(runtime, offload, exited),
     confirmRead: async () => {
       requireNodeCanServeReads(node);
       // The worker enforces the deadline of each request.
-      const now = await host.confirmRead(performance.now() + requestDeadlineMsMax);
+      const now = await runtime.confirmRead(performance.now() + requestDeadlineMsMax);
       requireNodeCanServeReads(node);
-      // The worker's host converts the log time with its own state.
-      return { timeMs: now + host.time.offsetMs, stepMs: host.getRequestTime(now).clockStepMs };
+      // The worker's runtime converts the log time with its own state.
+      return { timeMs: now + runtime.time.offsetMs, stepMs: runtime.getRequestTime(now).clockStepMs };
     },
     record: async ({ transaction, deadline, allowedWhenDiskFull }) => {
       if (performance.now() > deadline)
@@ -53,13 +53,13 @@ export function createMainThreadMethods(
           'deadline-exceeded',
           'the node was too busy to decide this in time; nothing was changed',
         );
-      return encodeOutcome(await host.record(toBuffer(transaction), deadline, { allowedWhenDiskFull }));
+      return encodeOutcome(await runtime.record(toBuffer(transaction), deadline, { allowedWhenDiskFull }));
     },
-    waitForStandby: (timeoutMs) => host.waitForStandby(timeoutMs),
-    audit: (line) => recordAuditLine(host.audit, line),
-    admitUnauthenticatedLine: (address) => host.audit.admitUnauthenticatedLine(address),
+    waitForStandby: (timeoutMs) => runtime.waitForStandby(timeoutMs),
+    audit: (line) => recordAuditLine(runtime.audit, line),
+    admitUnauthenticatedLine: (address) => runtime.audit.admitUnauthenticatedLine(address),
     chargeQuotas: (charges) => {
-      for (const charge of charges) host.rateLimits.count(...charge);
+      for (const charge of charges) runtime.rateLimits.count(...charge);
     },
     reject: ({ token, ...rejected }) =>
       hooks.onRefused({ ...rejected, token: token === undefined ? undefined : Secret.fromText(token) }),
@@ -70,8 +70,8 @@ export function createMainThreadMethods(
     },
     getJoinCredentials: hooks.getJoinCredentials,
     reportCompleted: onCompleted,
-    reportLoginFailure: (failure) => host.loginFailures.record(failure),
-    reportServiceDenial: (denial) => host.serviceDenials.record(denial),
+    reportLoginFailure: (failure) => runtime.loginFailures.record(failure),
+    reportServiceDenial: (denial) => runtime.serviceDenials.record(denial),
     reportShedConnections: hooks.onConnectionsShed,
     reportTrace: (traced) => node.traces?.add(traced),
     reportCorruption: onCorruption,
@@ -98,9 +98,9 @@ async function recordAuditLine(
   return missing;
 }
 
-/** Runs the workers' CPU-intensive tasks in the node's one pool, and their engines' tasks with the node's one `Host`. */
+/** Runs the workers' CPU-intensive tasks in the node's one pool, and their engines' tasks with the node's one `Runtime`. */
 function createTaskMethods(
-  host: EngineRunner,
+  runtime: EngineRunner,
   offload: WorkerPool,
   exited: AbortSignal,
 ): Pick<MainThreadMethods, 'runTask' | 'runSlowTask' | 'runEngineTask' | 'signWithExternalKey' | 'abortTask'> {
@@ -117,23 +117,25 @@ function createTaskMethods(
   return {
     runTask: ({ task, tenant }) => offload.run(decode(task), undefined, tenant),
     runSlowTask: ({ id, task, client }) => runAbortable(id, (signal) => offload.runSlow(decode(task), client, signal)),
-    runEngineTask: (task) => runAbortable(task.id, (signal) => runEngineTask(host, task, signal)),
+    runEngineTask: (task) => runAbortable(task.id, (signal) => runEngineTask(runtime, task, signal)),
     signWithExternalKey: (request) =>
-      runAbortable(request.id, (signal) => host.features.signWithExternalKey(request, signal).then(toCloneableBytes)),
+      runAbortable(request.id, (signal) =>
+        runtime.features.signWithExternalKey(request, signal).then(toCloneableBytes),
+      ),
     abortTask: (id) => running.get(id)?.abort(),
   };
 }
 
 async function runEngineTask(
-  host: EngineRunner,
+  runtime: EngineRunner,
   { taskName, argument, namespace, mount, now, address }: EngineTaskCall,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const mounted = findMountedEngine(host.state(getNamespaceMounts(namespace).system), mount);
+  const mounted = findMountedEngine(runtime.state(getNamespaceMounts(namespace).system), mount);
   if (mounted === undefined) throw createMountChangedError();
   const task = mounted.engine.workerSafeLogin?.mainThreadTasks.find((listed) => listed.taskName === taskName);
   assert(task !== undefined, `the engine ${mounted.engine.kind} must list its task ${taskName}`);
   const from = address === undefined ? undefined : { address, certificate: undefined };
   // The cast is safe because the worker called the task of the same name.
-  return await task(host.createInternalCall(mounted.view, now, signal, from), argument as never);
+  return await task(runtime.createInternalCall(mounted.view, now, signal, from), argument as never);
 }

@@ -11,13 +11,13 @@ import type { LoginFailure } from '../../request/login/login-failures.ts';
 import type { RecordedServiceDenial } from '../../request/service-denials.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
-import type { UnsavedUses } from '../../request/uses/use-queue.ts';
+import type { UnsavedUses } from '../../request/inventory/use-queue.ts';
 import type { LogFields } from '../../telemetry/log.ts';
 import type { TracedRequest, TraceSampling } from '../../telemetry/tracing/request-trace.ts';
 import type { ApiListenerSettings } from '../api-listeners.ts';
 import type { CompletedRequest } from '../node.ts';
 import type { EncodedOutcome, EncodedRequest, EncodedResponse } from './relay-codec.ts';
-import type { ExternalSignRequest } from '../../request/host-features.ts';
+import type { ExternalSignRequest } from '../../request/runtime-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 import type { ReadTime } from '../../request/replicated-log.ts';
 

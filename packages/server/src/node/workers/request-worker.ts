@@ -9,7 +9,7 @@ import { StateReplica } from '@lockstep/storage/state-replica';
 import { requestsInFlightMax } from '../../limits.ts';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
 import { authenticatesConnection } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
 import { classifyRequest } from '../../request/overload/classify-request.ts';
 import { LoadShedder } from '../../request/overload/load-shedder.ts';
@@ -17,7 +17,7 @@ import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { resolveRoute } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { resolveRequestScope } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { tooManyRequests } from '../../request/pipeline/5-respond/response-format.ts';
-import { UseQueue } from '../../request/uses/use-queue.ts';
+import { UseQueue } from '../../request/inventory/use-queue.ts';
 import { beginTrace } from '../../telemetry/tracing/request-trace.ts';
 import { type ApiListenerHooks, type ApiListeners, startApiListeners } from '../api-listeners.ts';
 import { replicaRefreshIntervalMs } from './limits.ts';
@@ -25,7 +25,7 @@ import { MainThreadClient } from './main-thread-client.ts';
 import type { WorkerMethods, WorkerSettings } from './protocol.ts';
 import { RelayClient } from './relay-client.ts';
 import { toBuffer } from './thread-channel.ts';
-import { createWorkerHost, needsMainThread } from './worker-host.ts';
+import { createWorkerRuntime, needsMainThread } from './worker-runtime.ts';
 import { canRunInWorker } from './worker-routes.ts';
 import { TurnScheduler } from '../../request/overload/turn-scheduler.ts';
 
@@ -43,11 +43,11 @@ export class RequestWorker {
   /** Queues the requests that run in this worker. The main thread queues the relayed ones. */
   readonly #shedder = new LoadShedder({
     scheduler: this.#scheduler,
-    classify: (request) => classifyRequest(this.#unsealed?.host, request, this.#wallMs()),
+    classify: (request) => classifyRequest(this.#unsealed?.runtime, request, this.#wallMs()),
     onRefused: (rejected) => this.#reject(rejected),
   });
   /** The objects that hold keys or plaintext. Undefined while the node is sealed. */
-  #unsealed: { readonly host: Host; readonly values: RecordSealer } | undefined;
+  #unsealed: { readonly runtime: Runtime; readonly values: RecordSealer } | undefined;
   #listeners: Promise<ApiListeners> | undefined;
 
   constructor(port: MessagePort, settings: WorkerSettings, wallMs: () => number) {
@@ -101,7 +101,7 @@ export class RequestWorker {
     this.#barrier.state = { state: 'unsealed', keyring };
     const { clusterId, environment } = this.#settings;
     this.#unsealed = {
-      host: createWorkerHost({
+      runtime: createWorkerRuntime({
         main: this.#main,
         replica: this.#replica,
         scheduler: this.#scheduler,
@@ -125,8 +125,9 @@ export class RequestWorker {
       callers: {
         isAlive: (token) =>
           validTokens.has(token) ||
-          this.#findHost((host) => authenticatesConnection(host, token, host.estimateNowMs(this.#wallMs()))) !==
-            undefined,
+          this.#findHost((runtime) =>
+            authenticatesConnection(runtime, token, runtime.estimateNowMs(this.#wallMs())),
+          ) !== undefined,
         catchUp: async (token, address) => {
           if (await channel.call('checkToken', { token: token.revealText(), address })) validTokens.add(token);
         },
@@ -140,12 +141,12 @@ export class RequestWorker {
     };
   }
 
-  /** Returns the host if this worker can read the state and `test` is true of it. The state may be out of date. */
-  #findHost(test: (host: Host) => boolean): Host | undefined {
-    const host = this.#unsealed?.host;
-    if (host === undefined || !this.#main.status.canServeReads || !this.#replica.isReadable) return undefined;
+  /** Returns the runtime if this worker can read the state and `test` is true of it. The state may be out of date. */
+  #findHost(test: (runtime: Runtime) => boolean): Runtime | undefined {
+    const runtime = this.#unsealed?.runtime;
+    if (runtime === undefined || !this.#main.status.canServeReads || !this.#replica.isReadable) return undefined;
     try {
-      return test(host) ? host : undefined;
+      return test(runtime) ? runtime : undefined;
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;
@@ -158,7 +159,7 @@ export class RequestWorker {
     try {
       if (inFlight.reduce((sum, count) => sum + count, 0) > requestsInFlightMax)
         return await this.#reject({ ...request, refusal: tooManyRequests });
-      const host = this.#findHost((candidate) =>
+      const runtime = this.#findHost((candidate) =>
         canRunInWorker(
           candidate,
           request,
@@ -166,7 +167,7 @@ export class RequestWorker {
           this.#wallMs(),
         ),
       );
-      const response = host === undefined ? needsMainThread : await this.#shedder.run(request, this.#runPipeline);
+      const response = runtime === undefined ? needsMainThread : await this.#shedder.run(request, this.#runPipeline);
       return response === needsMainThread ? await this.#relay.relay(request) : response;
     } finally {
       Atomics.sub(inFlight, slot, 1);
@@ -175,12 +176,12 @@ export class RequestWorker {
 
   readonly #runPipeline = async (request: ApiRequest): Promise<ApiResponse> => {
     // The node may have been sealed while the request was waiting.
-    const host = this.#findHost(() => true);
-    if (host === undefined) return needsMainThread;
+    const runtime = this.#findHost(() => true);
+    if (runtime === undefined) return needsMainThread;
     const { traces } = this.#settings;
     const startedMs = performance.now();
     const trace = traces && beginTrace(request, traces, this.#traceSources);
-    const response = await handleRequest(host, request, trace);
+    const response = await handleRequest(runtime, request, trace);
     if (response === needsMainThread) return response;
     const { requestId, operation, transport, remoteAddress } = request;
     const code = response.kind === 'error' ? response.code : 'ok';

@@ -5,7 +5,7 @@ import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import { bindServer } from '../../listeners/port-sharing.ts';
 import type { RequestHandler } from '../../request/api-request.ts';
 import type { ApiListeners, ApiListenerSettings } from '../api-listeners.ts';
-import type { ListenerConfig } from '../config.ts';
+import type { ListenerConfig } from '../config/config.ts';
 import { canServeReads } from '../node-context.ts';
 import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';

@@ -1,4 +1,4 @@
-import type { NodeConfig } from '../config.ts';
+import type { NodeConfig } from '../config/config.ts';
 import {
   defaultWorkersMax,
   mainThreadCpus,

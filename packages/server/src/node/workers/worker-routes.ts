@@ -6,13 +6,13 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authenticate.ts';
-import type { MountRouter, TokenVerifier } from '../../request/host-interfaces.ts';
+import type { MountRouter, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { Resolution } from '../../request/resolution.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
 export function canRunInWorker(
-  host: TokenVerifier & MountRouter,
+  runtime: TokenVerifier & MountRouter,
   { token }: ApiRequest,
   resolution: Resolution,
   nowMs: number,
@@ -21,9 +21,9 @@ export function canRunInWorker(
   const { mount, route } = resolution;
   if (!isWorkerRoute(mount.engine, route) || (token === undefined && !route.isPublic)) return false;
   // During a migration, any path or token may belong to the source Vault.
-  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) !== undefined) return false;
-  const isRenewal = mount.engine === host.tokenEngine && route.path === 'renew-self';
-  return !isRenewal || (token !== undefined && canRenewInWorker(host, token, nowMs));
+  if (readSourceVaultConfig(runtime.state(clusterMounts.forwarding)) !== undefined) return false;
+  const isRenewal = mount.engine === runtime.tokenEngine && route.path === 'renew-self';
+  return !isRenewal || (token !== undefined && canRenewInWorker(runtime, token, nowMs));
 }
 
 export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: EngineRoute): boolean {
@@ -36,10 +36,10 @@ export function createMountChangedError(): LockstepError {
 }
 
 /** A renewal calls the auth method that issued the token, which never changes. */
-function canRenewInWorker(host: TokenVerifier, presented: Secret, nowMs: number): boolean {
-  const token = findValidToken(host, presented, nowMs);
+function canRenewInWorker(runtime: TokenVerifier, presented: Secret, nowMs: number): boolean {
+  const token = findValidToken(runtime, presented, nowMs);
   if (token === undefined) return false;
   if (token.loginMount === '') return true;
-  const system = host.state(getNamespaceMounts(getTokenNamespace(token)).system);
+  const system = runtime.state(getNamespaceMounts(getTokenNamespace(token)).system);
   return findMountedEngine(system, token.loginMount)?.engine.workerSafeLogin !== undefined;
 }

@@ -42,7 +42,7 @@ export class WorkerThread {
       handle: hooks.handle,
       describe: ({ token }) => ({
         appliedIndex: hooks.appliedIndex(),
-        hasSourceVaultToken: token !== undefined && node.host.features.externalTokens.wasValid(token),
+        hasSourceVaultToken: token !== undefined && node.runtime.features.externalTokens.wasValid(token),
       }),
       onFault: (error) => hooks.onFault(error, ''),
     });
@@ -127,7 +127,7 @@ export class WorkerThread {
   async collectUses(): Promise<void> {
     if (!this.#mayHaveUses) return;
     try {
-      this.#components.node.host.uses.queue.addAll(await this.#channel.call('takeUses', undefined));
+      this.#components.node.runtime.uses.queue.addAll(await this.#channel.call('takeUses', undefined));
     } catch (error) {
       this.#terminate(toErrorLogFields(error));
       await this.exited;

@@ -7,14 +7,14 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 
 /**
  * Describes the SPIFFE login from which a token or one of its ancestors comes. Returns undefined for any other token. A
  * login or host in another namespace than the token's is omitted, because a tenant can search the audit log.
  */
-export function findAuditedWorkload(host: Pick<StateReader, 'state'>, token: Token): AuditedWorkload | undefined {
-  const read = (mount: MountId): ReadableState => ignoreConflicts(host.state(mount), 'only the audit log uses it');
+export function findAuditedWorkload(runtime: Pick<StateReader, 'state'>, token: Token): AuditedWorkload | undefined {
+  const read = (mount: MountId): ReadableState => ignoreConflicts(runtime.state(mount), 'only the audit log uses it');
   const login = token.parentId === '' ? token : (getTokenLineage(read(clusterMounts.token), token).at(-1) ?? token);
   const spiffeId = login.meta.find(({ key }) => key === 'spiffe_id')?.value;
   if (spiffeId === undefined) return undefined;

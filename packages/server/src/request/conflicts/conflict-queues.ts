@@ -4,7 +4,7 @@ import type { MountKey } from '../../apply/reservations.ts';
 import type { DeadlineTracker } from '../../apply/wait.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
 import { abandonedRequestsPerTenantMax, queuedRequestsPerTenantMax, reservationUseMs } from './limits.ts';
-import { ReservationClient, type ReservationHost } from './reservation-client.ts';
+import { ReservationClient, type ReservationRuntime } from './reservation-client.ts';
 
 /** Selects a queue. Each route has its own, so that a route's backlog does not delay the requests of another. */
 export interface QueueAddress extends MountKey {
@@ -30,7 +30,7 @@ interface Queue extends QueueAddress {
   batchSize: number;
 }
 
-interface QueueHost extends ReservationHost {
+interface QueueRuntime extends ReservationRuntime {
   readonly random: (length: number) => Buffer;
 }
 
@@ -38,13 +38,13 @@ interface QueueHost extends ReservationHost {
 export class ConflictQueues {
   readonly reservations: ReservationClient;
   readonly waits: DeadlineTracker;
-  readonly #host: QueueHost;
+  readonly #runtime: QueueRuntime;
   readonly #queues = new Map<string, Queue>();
 
-  constructor(host: QueueHost, waits: DeadlineTracker) {
-    this.reservations = new ReservationClient(host);
+  constructor(runtime: QueueRuntime, waits: DeadlineTracker) {
+    this.reservations = new ReservationClient(runtime);
     this.waits = waits;
-    this.#host = host;
+    this.#runtime = runtime;
   }
 
   has(address: QueueAddress): boolean {
@@ -56,7 +56,7 @@ export class ConflictQueues {
   }
 
   readVersion({ mount, key }: MountKey): number {
-    return ignoreConflicts(this.#host.state(mount), 'the version only orders requests').version(key);
+    return ignoreConflicts(this.#runtime.state(mount), 'the version only orders requests').version(key);
   }
 
   /** Throws `rate-limited` if too many requests of the tenant wait. */
@@ -97,7 +97,7 @@ export class ConflictQueues {
     const { tenant, waiting } = queue;
     this.#queues.set(getQueueName(queue), queue);
     try {
-      const holder = this.#host.random(9).toString('base64url');
+      const holder = this.#runtime.random(9).toString('base64url');
       while (waiting[0] !== undefined) {
         const { keyHashes } = waiting[0];
         const sequence = await this.reservations.reserve({ holder, tenant, keyHashes });

@@ -10,8 +10,8 @@ import { reservationLifetimeMs } from '../../limits.ts';
 import type { Transaction } from '../../apply/transaction.ts';
 import { reservationPollIntervalMs } from './limits.ts';
 
-/** The part of a `Host` that reservations use. */
-export interface ReservationHost {
+/** The part of a `Runtime` that reservations use. */
+export interface ReservationRuntime {
   readonly factVersion: number;
   readonly state: (mount: MountId) => ReadableState;
   readonly recordFacts: (changes: Pick<Transaction, 'facts' | 'expects'>, deadline: number) => Promise<unknown>;
@@ -20,17 +20,17 @@ export interface ReservationHost {
 
 /** Records one thread's reservations, and waits for those of others. */
 export class ReservationClient {
-  readonly #host: ReservationHost;
+  readonly #runtime: ReservationRuntime;
   /** The end of each awaited reservation, by sequence number. All requests that wait for it share one timer. */
   readonly #ends = new Map<number, Promise<void>>();
 
-  constructor(host: ReservationHost) {
-    this.#host = host;
+  constructor(runtime: ReservationRuntime) {
+    this.#runtime = runtime;
   }
 
   read(): StoredReservations {
-    const state = ignoreConflicts(this.#host.state(internalMountId), 'reservations only order requests');
-    return readReservations(state, this.#host.estimateNowMs(0));
+    const state = ignoreConflicts(this.#runtime.state(internalMountId), 'reservations only order requests');
+    return readReservations(state, this.#runtime.estimateNowMs(0));
   }
 
   /**
@@ -39,13 +39,13 @@ export class ReservationClient {
    * @returns The reservation's sequence number, or undefined if none was stored. Requests then proceed without one.
    */
   async reserve(reservation: KeysReserved): Promise<number | undefined> {
-    const { factVersion } = this.#host;
+    const { factVersion } = this.#runtime;
     if (factVersion < 9) return undefined;
     const facts = [
       { mount: internalMountId, factVersion, fact: hostFacts.encode({ type: 'keysReserved', ...reservation }) },
     ];
     try {
-      await this.#host.recordFacts({ facts, expects: [] }, performance.now() + reservationLifetimeMs);
+      await this.#runtime.recordFacts({ facts, expects: [] }, performance.now() + reservationLifetimeMs);
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;

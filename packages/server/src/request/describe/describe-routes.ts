@@ -6,7 +6,7 @@ import { RouteTable } from '@lockstep/contract/route-table';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { version } from '../../version.ts';
-import type { MountRouter } from '../host-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
@@ -22,7 +22,7 @@ const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const
  * Returns the routes for `sys/internal/specs/openapi` and for path help. The listener redirects `?help=1` requests
  * here.
  */
-export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[] {
+export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never>[] {
   return [
     ...(['read', 'write'] as const).map((operation) =>
       route({
@@ -44,7 +44,7 @@ export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[]
               'invalid-input',
               'generic_mount_paths is not supported: the document uses actual mount paths',
             );
-          const [mounts, plugins] = [await listVisibleMounts(host, call), await describePlugins(host, call)];
+          const [mounts, plugins] = [await listVisibleMounts(runtime, call), await describePlugins(runtime, call)];
           const body = await serializeOpenApi(mounts, version, plugins);
           return { reply: { raw: { contentType: 'application/json', body } } };
         },
@@ -57,7 +57,7 @@ export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[]
       fields: {
         requests: listField({ description: 'Requests in the form "read database db/ creds/app"', required: true }),
       },
-      handle: (_call, { requests }) => ({ reply: { data: { requests: findUnsupportedRequests(host, requests) } } }),
+      handle: (_call, { requests }) => ({ reply: { data: { requests: findUnsupportedRequests(runtime, requests) } } }),
     }),
     route({
       operation: 'read',
@@ -68,20 +68,20 @@ export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[]
       handle: async (call, { path }) => {
         if (call.caller === undefined)
           throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
-        const mount = findMountByPath(host.state(getCallScope(call).mounts.system), path);
+        const mount = findMountByPath(runtime.state(getCallScope(call).mounts.system), path);
         if (mount?.plugin !== undefined && call.caller.hasAccessUnder(mount.view.path)) {
           const relativePath = path.slice(mount.view.path.length);
-          return { reply: toRawJsonReply(await readPluginHelp(host, mount.view, relativePath)) };
+          return { reply: toRawJsonReply(await readPluginHelp(runtime, mount.view, relativePath)) };
         }
-        return { reply: buildHelpReply(await listVisibleMounts(host, call), path) };
+        return { reply: buildHelpReply(await listVisibleMounts(runtime, call), path) };
       },
     }),
   ];
 }
 
-function listVisibleMounts(host: MountRouter, call: Call): Promise<readonly DocumentedMount[]> {
+function listVisibleMounts(runtime: MountRouter, call: Call): Promise<readonly DocumentedMount[]> {
   return filterYielding(
-    [describeNodeLocalRoutes(host, call.namespace.id), ...listMountedEngines(host, getCallScope(call))],
+    [describeNodeLocalRoutes(runtime, call.namespace.id), ...listMountedEngines(runtime, getCallScope(call))],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,
   );
 }

@@ -1,11 +1,11 @@
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
-import type { MountRouter } from '../host-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 import { needsSudo } from '../node-route.ts';
 import type { DocumentedMount } from './openapi.ts';
 
 /** Describes the node-local routes that are available in a namespace. */
-export function describeNodeLocalRoutes(host: MountRouter, namespace: NamespaceId): DocumentedMount {
-  const routes = host.features.nodeRoutes.routes
+export function describeNodeLocalRoutes(runtime: MountRouter, namespace: NamespaceId): DocumentedMount {
+  const routes = runtime.features.nodeRoutes.routes
     .filter(({ namespaces }) => namespace === rootNamespace || namespaces !== undefined)
     .map((route) => ({
       ...route,

@@ -1,7 +1,7 @@
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
-import type { MountRouter } from '../host-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { describeNodeLocalRoutes } from './node-paths.ts';
 import type { DocumentedMount, DocumentedRoute } from './openapi.ts';
@@ -19,8 +19,8 @@ const builtInMounts = /^(?:sys|identity|cubbyhole|auth\/token)\/$/;
  *
  * @param requests - Strings of the form `operation type mount/ path`, such as `read database db/ creds/app`.
  */
-export function findUnsupportedRequests(host: MountRouter, requests: readonly string[]): readonly string[] {
-  const nodeLocal = describeNodeLocalRoutes(host, rootScope.id);
+export function findUnsupportedRequests(runtime: MountRouter, requests: readonly string[]): readonly string[] {
+  const nodeLocal = describeNodeLocalRoutes(runtime, rootScope.id);
   const tables = new Map<DescribedEngine, RouteTable<DocumentedRoute>>();
   const serves = (engine: DescribedEngine, operation: Operation, path: string): boolean => {
     const table = tables.get(engine) ?? new RouteTable(engine.routes);
@@ -34,7 +34,7 @@ export function findUnsupportedRequests(host: MountRouter, requests: readonly st
       throw fieldError('requests', `must be like "read database db/ creds/app", not "${request}"`);
     const fullPath = `${mount}${path}`;
     if (builtInMounts.test(mount))
-      return ![nodeLocal, ...listMountedEngines(host, rootScope)].some(
+      return ![nodeLocal, ...listMountedEngines(runtime, rootScope)].some(
         (known) =>
           fullPath.startsWith(known.path) && serves(known.engine, parsedOperation, fullPath.slice(known.path.length)),
       );

@@ -1,7 +1,7 @@
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { checkMfaPasscodes } from '@lockstep/auth/identity/mfa/check-passcodes';
 import type { MfaConstraint } from '@lockstep/auth/identity/mfa/constraints';
-import type { MfaEngineHost } from '@lockstep/auth/identity/mfa/mfa-host';
+import type { MfaEngineRuntime } from '@lockstep/auth/identity/mfa/mfa-runtime';
 import { mfaHeader, parseMfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
 import type { ResolvedLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { derivePlaceholderEntityId, mfaRequiredWarning, suspendLogin } from '@lockstep/auth/identity/mfa/pending-login';
@@ -21,7 +21,7 @@ import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { deferLoginChanges, type MethodCompletion, removeOutdatedPendingLogins } from './deferred-login.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
@@ -64,7 +64,7 @@ export type MfaOutcome = {
  * correct, without the commit that limits concurrent guesses.
  */
 export function checkLoginMfa(
-  host: StateReader,
+  runtime: StateReader,
   login: AcceptedLogin,
   constraints: readonly MfaConstraint[],
 ): MfaOutcome {
@@ -82,30 +82,30 @@ export function checkLoginMfa(
   const entityId = identity.entity.id;
   const outcome =
     passcodes === undefined
-      ? suspend(host, login, constraints)
-      : checkPasscodes(host, login, { entityId, constraints, passcodes });
+      ? suspend(runtime, login, constraints)
+      : checkPasscodes(runtime, login, { entityId, constraints, passcodes });
   if (validation !== undefined) return outcome;
-  const removals = removeOutdatedPendingLogins(host.state(mounts.identity), origin.mount, login);
+  const removals = removeOutdatedPendingLogins(runtime.state(mounts.identity), origin.mount, login);
   return { ...outcome, facts: [...toIdentityRecords(call, removals), ...outcome.facts] };
 }
 
 /** Returns the constraints for {@link checkLoginMfa}. */
 export function listLoginConstraints(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   { origin: { mount }, identity }: Pick<AcceptedLogin, 'origin' | 'identity'>,
 ): readonly MfaConstraint[] {
   const scope = getCallScope(call);
-  const entry = findMountById(host.state(scope.mounts.system), mount.id);
+  const entry = findMountById(runtime.state(scope.mounts.system), mount.id);
   const mountType = entry === undefined ? '' : getMountType(entry);
-  return readMfaConstraints(host, scope, { mountAccessor: mount.accessor, mountType, identity });
+  return readMfaConstraints(runtime, scope, { mountAccessor: mount.accessor, mountType, identity });
 }
 
-function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
+function suspend(runtime: StateReader, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
   const { call, grant, entity } = login;
   const { mount, path, address } = login.origin;
   const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
-  const deferred = deferLoginChanges(call, host.state(getCallScope(call).mounts.identity), login);
+  const deferred = deferLoginChanges(call, runtime.state(getCallScope(call).mounts.identity), login);
   const identity = { mount, alias: grant.alias, entityId: '' };
   const links = grant.provenance ? appendIdentityLinks(grant.provenance, identity, getLogTimeMs(call)) : [];
   const { fact, auth } = suspendLogin(
@@ -119,7 +119,7 @@ function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly 
 }
 
 function checkPasscodes(
-  host: StateReader,
+  runtime: StateReader,
   { call, validation, isRetry }: AcceptedLogin,
   {
     entityId,
@@ -128,10 +128,10 @@ function checkPasscodes(
   }: { readonly entityId: string; readonly constraints: readonly MfaConstraint[]; readonly passcodes: MfaPasscodes },
 ): MfaOutcome {
   const mount = getCallScope(call).mounts.identity;
-  const secrets = readMfaSecrets(host.state(mount), entityId);
+  const secrets = readMfaSecrets(runtime.state(mount), entityId);
   // The refusal counts as no attempt, so it must not depend on the passcode.
   for (const { periodSeconds } of secrets) requireSameAcrossStep(call, (ms) => Math.floor(ms / 1_000 / periodSeconds));
-  const rollbackMs = Math.max(host.rollback.timeMs, host.time.rewinds.at(-1)?.toMs ?? 0);
+  const rollbackMs = Math.max(runtime.rollback.timeMs, runtime.time.rewinds.at(-1)?.toMs ?? 0);
   const { facts, failure } = checkMfaPasscodes(constraints, {
     passcodes,
     secrets,
@@ -154,14 +154,14 @@ function checkPasscodes(
  * single-use credential, so it could otherwise obtain a second token.
  */
 export function replacePendingLogin(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   results: readonly (JsonObject | undefined)[],
 ): readonly FactRecord[] {
   const id = results.map((result) => result?.['pendingLoginId']).find((value) => typeof value === 'string');
   if (id === undefined) return [];
   const mount = getCallScope(call).mounts.identity;
-  if (readPendingLogin(host.state(mount), id)?.isCompleted !== false)
+  if (readPendingLogin(runtime.state(mount), id)?.isCompleted !== false)
     throw new LockstepError(
       'failed-precondition',
       'the login under this idempotency key was validated or has expired; use a new key',
@@ -170,12 +170,12 @@ export function replacePendingLogin(
 }
 
 /** Creates the node services that the routes of `identity/mfa/` depend on. */
-export function createMfaEngineHost(host: StateReader): MfaEngineHost {
+export function createMfaEngineRuntime(runtime: StateReader): MfaEngineRuntime {
   return {
-    readConfigs: (call) => readMfaConfigs(host, getCallScope(call)),
+    readConfigs: (call) => readMfaConfigs(runtime, getCallScope(call)),
     hasAuthType: (call, type) =>
       type === 'token' ||
-      readMountTable(host.state(getCallScope(call).mounts.system)).mounts.some(
+      readMountTable(runtime.state(getCallScope(call).mounts.system)).mounts.some(
         (mount) => getMountClass(mount) === 'auth' && getMountType(mount) === type,
       ),
   };

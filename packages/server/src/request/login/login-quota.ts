@@ -8,7 +8,7 @@ import { loginQuotaFactVersion } from '@lockstep/engine-system/limits';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 
 /**
  * Enforces the lease count quota of a login's role, or else that of its auth mount. Only tokens that are issued under a quota
@@ -18,13 +18,13 @@ import type { StateReader } from '../host-interfaces.ts';
  * @throws {LockstepError} `rate-limited` if the quota is used up.
  */
 export function chargeLoginQuota(
-  host: StateReader,
+  runtime: StateReader,
   { factVersion, namespace }: Pick<Call, 'factVersion' | 'namespace'>,
   authMount: MountView,
   token: { readonly id: string; readonly loginRole: string },
 ): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } | undefined {
   if (factVersion < loginQuotaFactVersion) return undefined;
-  const system = ignoreConflicts(host.state(clusterMounts.system), 'a quota applies to logins that start after it');
+  const system = ignoreConflicts(runtime.state(clusterMounts.system), 'a quota applies to logins that start after it');
   const quotas = readQuotas(system).filter(
     ({ kind, path }) => kind === 'lease-count' && path === namespace.path + authMount.path,
   );
@@ -34,7 +34,7 @@ export function chargeLoginQuota(
   if (quota === undefined) return undefined;
   const [mount, role] = [clusterMounts.token, quota.role.toLowerCase()];
   const key = loginCountKey(authMount.id, role);
-  if (readCounter(host.state(mount).get(key)) >= quota.leasesMax)
+  if (readCounter(runtime.state(mount).get(key)) >= quota.leasesMax)
     throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
   const fact = tokenFacts.encode({ type: 'tokenCounted', id: token.id, loginMount: authMount.id, role });
   return { facts: [{ mount, factVersion, fact }], expects: [{ kind: 'below', mount, key, limit: quota.leasesMax }] };

@@ -21,7 +21,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
-import type { StateReader, TokenVerifier } from '../host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../runtime-interfaces.ts';
 import {
   type AcceptedLogin,
   checkLoginMfa,
@@ -70,37 +70,42 @@ type LoginChanges = LoginEntity & {
  * Resolves the entity of a login, enforces MFA, and issues the token. A failure is returned as `refusal`, because the
  * login's bookkeeping must still be committed. Only a complete login changes its entity, alias or groups.
  */
-export function buildLoginFacts(host: TokenVerifier, login: LoginRequest): LoginFacts {
+export function buildLoginFacts(runtime: TokenVerifier, login: LoginRequest): LoginFacts {
   try {
-    if (login.validation !== undefined) return decideLogin(host, login, []);
-    const { grant, subjectFacts } = confineServiceLogin(host, login.call, login.grant, login.subjects);
-    return decideLogin(host, { ...login, grant }, subjectFacts);
+    if (login.validation !== undefined) return decideLogin(runtime, login, []);
+    const { grant, subjectFacts } = confineServiceLogin(runtime, login.call, login.grant, login.subjects);
+    return decideLogin(runtime, { ...login, grant }, subjectFacts);
   } catch (refusal) {
     if (!(refusal instanceof LockstepError)) throw refusal;
     return { facts: [], bookkeeping: [], expects: [], login: undefined, refusal, hasCheckedPasscode: false };
   }
 }
 
-function decideLogin(host: TokenVerifier, accepted: LoginRequest, subjectFacts: readonly IdentityFact[]): LoginFacts {
+function decideLogin(
+  runtime: TokenVerifier,
+  accepted: LoginRequest,
+  subjectFacts: readonly IdentityFact[],
+): LoginFacts {
   const { request, call, validation } = accepted;
   const canStoreLinks = call.factVersion >= provenanceFactVersion;
   const grant = canStoreLinks ? accepted.grant : { ...accepted.grant, role: '', provenance: undefined };
-  const changes = validation === undefined ? beginLogin(host, accepted) : continueLogin(host, accepted, validation);
+  const changes =
+    validation === undefined ? beginLogin(runtime, accepted) : continueLogin(runtime, accepted, validation);
   const { origin, entity, identity } = changes;
   const { entityId } = entity;
   const { now, random, factVersion } = call;
-  const tokens = host.state(clusterMounts.token);
-  if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + host.time.offsetMs)))
+  const tokens = runtime.state(clusterMounts.token);
+  if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + runtime.time.offsetMs)))
     throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
-  if (hasRevokedSvid(host, origin.mount, grant))
+  if (hasRevokedSvid(runtime, origin.mount, grant))
     throw new LoginFailedError('denied', 'permission denied', 'the service has moved since the SVID was minted');
-  const constraints = listLoginConstraints(host, call, changes);
+  const constraints = listLoginConstraints(runtime, call, changes);
   const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints, factVersion) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
-  const token = issueLoginToken({ tokens, host: host.tokens, ...origin, ...subject, login: grant, now, random });
+  const token = issueLoginToken({ tokens, runtime: runtime.tokens, ...origin, ...subject, login: grant, now, random });
   rejectIdempotentBatchLogin(request, token);
-  const quota = token.record && token.issued && chargeLoginQuota(host, call, origin.mount, token.issued);
-  const mfa = checkLoginMfa(host, { ...accepted, ...changes, grant }, constraints);
+  const quota = token.record && token.issued && chargeLoginQuota(runtime, call, origin.mount, token.issued);
+  const mfa = checkLoginMfa(runtime, { ...accepted, ...changes, grant }, constraints);
   const { facts } = mfa;
   if (mfa.kind === 'denied')
     return {
@@ -147,54 +152,54 @@ function listLoginLinks(
   ];
 }
 
-function beginLogin(host: StateReader, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
+function beginLogin(runtime: StateReader, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
   return {
-    ...findOrCreateLoginEntity(host, call, call.mount, grant),
+    ...findOrCreateLoginEntity(runtime, call, call.mount, grant),
     origin: { mount: call.mount, path, address: request.remoteAddress },
     methodFacts: completion.methodFacts,
   };
 }
 
 /** Rebuilds the changes that the first phase of a login has deferred. */
-function continueLogin(host: StateReader, { call, grant }: LoginRequest, validation: MfaValidation): LoginChanges {
+function continueLogin(runtime: StateReader, { call, grant }: LoginRequest, validation: MfaValidation): LoginChanges {
   const scope = getCallScope(call);
-  const origin = findOrigin(host, scope, validation);
-  const identities = host.state(scope.mounts.identity);
+  const origin = findOrigin(runtime, scope, validation);
+  const identities = runtime.state(scope.mounts.identity);
   const deferred = readPendingLogin(identities, validation.pendingLoginId)?.deferred;
   if (deferred === undefined)
-    return { ...requireEnabledEntity(host, scope, validation.entityId), origin, methodFacts: [] };
-  const { entity, identity } = findOrCreateLoginEntity(host, call, origin.mount, grant);
+    return { ...requireEnabledEntity(runtime, scope, validation.entityId), origin, methodFacts: [] };
+  const { entity, identity } = findOrCreateLoginEntity(runtime, call, origin.mount, grant);
   // A new entity has no secret, so the MFA check denies its login. An administrator may create both between the phases.
   const allowedIds = [entity.entityId, derivePlaceholderEntityId(origin.mount.accessor, deferred.aliasName)];
   if (!entity.isNew && !allowedIds.includes(validation.entityId))
     throw new LoginFailedError('denied', 'permission denied', 'the alias moved to another entity during the login');
   requireCurrentGroups(identities, entity, deferred);
-  return { origin, entity, identity, methodFacts: listCurrentMethodFacts(host.state(origin.mount.id), deferred) };
+  return { origin, entity, identity, methodFacts: listCurrentMethodFacts(runtime.state(origin.mount.id), deferred) };
 }
 
 /** Finds the entity for a login, or builds the facts that create it. `identity` includes the effect of the facts. */
 export function findOrCreateLoginEntity(
-  host: StateReader,
+  runtime: StateReader,
   call: Call,
   { accessor: mountAccessor }: MountView,
   login: Pick<LoginGrant, 'alias' | 'groups'>,
 ): LoginEntity {
   const scope = getCallScope(call);
-  const state = host.state(scope.mounts.identity);
+  const state = runtime.state(scope.mounts.identity);
   const entity = resolveLoginEntity({ state, mountAccessor, login, now: call.now, random: call.random });
   const preview = previewStateAfterFacts(state, entity.facts);
-  return { entity, identity: readIdentity(host, scope, entity.entityId, preview) };
+  return { entity, identity: readIdentity(runtime, scope, entity.entityId, preview) };
 }
 
-function findOrigin(host: StateReader, scope: Scope, { mountId, path, address }: MfaValidation): LoginOrigin {
-  const mount = findMountByPath(host.state(scope.mounts.system), path)?.view;
+function findOrigin(runtime: StateReader, scope: Scope, { mountId, path, address }: MfaValidation): LoginOrigin {
+  const mount = findMountByPath(runtime.state(scope.mounts.system), path)?.view;
   if (mount?.id !== mountId)
     throw new LockstepError('failed-precondition', 'the auth method of this login was disabled or moved; log in again');
   return { mount, path, address };
 }
 
-function requireEnabledEntity(host: StateReader, scope: Scope, entityId: string): LoginEntity {
-  const identity = readIdentity(host, scope, entityId, host.state(scope.mounts.identity));
+function requireEnabledEntity(runtime: StateReader, scope: Scope, entityId: string): LoginEntity {
+  const identity = readIdentity(runtime, scope, entityId, runtime.state(scope.mounts.identity));
   if (identity === undefined || identity.entity.isDisabled)
     throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);
   return { entity: { entityId, isNew: false, facts: [] }, identity };

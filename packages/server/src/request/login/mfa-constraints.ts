@@ -10,34 +10,34 @@ import type { EarlierLogin } from '@lockstep/contract/cluster-view';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { readIdentity } from '../authenticate.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 import type { Scope } from '../scope.ts';
 
 type StateSource = Pick<StateReader, 'state'>;
 
 /** Returns the MFA constraints that apply to a login in `scope` now. */
-export function readMfaConstraints(host: StateSource, scope: Scope, subject: MfaSubject): readonly MfaConstraint[] {
-  return listMfaConstraints(readMfaConfigs(host, scope), subject);
+export function readMfaConstraints(runtime: StateSource, scope: Scope, subject: MfaSubject): readonly MfaConstraint[] {
+  return listMfaConstraints(readMfaConfigs(runtime, scope), subject);
 }
 
 /** Implements `ClusterView.satisfiesMfa`. `mountType` is undefined if the login's auth mount is unknown or disabled. */
 export function satisfiesMfa(
-  host: StateSource,
+  runtime: StateSource,
   scope: Scope,
   login: EarlierLogin,
   mountType: string | undefined,
 ): boolean {
-  const constraints = readMfaConstraints(host, scope, {
+  const constraints = readMfaConstraints(runtime, scope, {
     mountAccessor: mountType === undefined ? '' : login.loginAccessor,
     mountType: mountType ?? '',
-    identity: readIdentity(host, scope, login.entityId),
+    identity: readIdentity(runtime, scope, login.entityId),
   });
   return constraints.every((constraint) => isMfaSatisfied(constraint, login.satisfiedMfa));
 }
 
-export function readMfaConfigs(host: StateSource, scope: Scope): MfaConfigChain {
+export function readMfaConfigs(runtime: StateSource, scope: Scope): MfaConfigChain {
   const read = (namespaceId: NamespaceId, namespacePath: string): NamespaceMfaConfig => ({
-    ...readMfaConfig(host.state(getNamespaceMounts(namespaceId).identity)),
+    ...readMfaConfig(runtime.state(getNamespaceMounts(namespaceId).identity)),
     namespaceId,
     namespacePath,
   });

@@ -2,14 +2,14 @@ import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { diffExternalGroupMemberships } from '@lockstep/auth/identity/log-in-entity';
 import { requirePoliciesUnchanged } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { LoginRenewalResult } from '@lockstep/auth/token/token-host';
+import type { LoginRenewalResult } from '@lockstep/auth/token/token-runtime';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { EngineRunner, LogWriter } from '../host-interfaces.ts';
+import type { EngineRunner, LogWriter } from '../runtime-interfaces.ts';
 import { findIssuingEngine } from '../resolve-mount.ts';
 import { getCallScope, getRoutingState } from '../scope.ts';
 
@@ -18,11 +18,11 @@ import { getCallScope, getRoutingState } from '../scope.ts';
  * The check is made here so that no auth method can omit it.
  */
 export async function renewLoginToken(
-  host: EngineRunner,
+  runtime: EngineRunner,
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<LoginRenewalResult> {
   const { call, token, seconds } = options;
-  const mount = findIssuingEngine(host, getRoutingState(host, getCallScope(call).mounts), token.loginMount);
+  const mount = findIssuingEngine(runtime, getRoutingState(runtime, getCallScope(call).mounts), token.loginMount);
   if (mount?.engine.renew === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -30,14 +30,14 @@ export async function renewLoginToken(
     );
   if (mount.engine.kind === 'spiffe' && token.links.length === 0 && call.factVersion >= provenanceFactVersion)
     throw new LockstepError('failed-precondition', 'this token predates the upgrade and names no host; log in again');
-  const decision = await mount.engine.renew(host.createInternalCall(mount.view, call.now, call.signal, call.from), {
+  const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal, call.from), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),
     expiresMs: token.expiresMs,
     incrementSeconds: seconds,
   });
   if (decision.login === undefined) throw new Error(`${mount.engine.kind} renews a login without granting it`);
-  await leaveGroups(host, getCallScope(call).mounts.identity, {
+  await leaveGroups(runtime, getCallScope(call).mounts.identity, {
     entityId: token.entityId,
     mountAccessor: mount.view.accessor,
     groups: decision.login.groups,
@@ -52,13 +52,13 @@ export async function renewLoginToken(
  * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
 async function leaveGroups(
-  host: LogWriter,
+  runtime: LogWriter,
   mount: MountId,
   reported: Parameters<typeof diffExternalGroupMemberships>[1],
 ): Promise<void> {
-  const state = ignoreConflicts(host.state(mount), 'leaving a group twice is harmless');
+  const state = ignoreConflicts(runtime.state(mount), 'leaving a group twice is harmless');
   const facts = diffExternalGroupMemberships(state, reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
-    .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));
-  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    .map((fact) => ({ mount, factVersion: runtime.factVersion, fact: identityFacts.encode(fact) }));
+  await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }

@@ -16,7 +16,7 @@ import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readRevokedMs, readServiceRecord } from '../../apply/services/records.ts';
 import { readIdentity } from '../authenticate.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 import { listServiceLinks, resolveServiceLinks } from '../service-links.ts';
 import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
@@ -36,28 +36,28 @@ export interface ConfinedLogin {
  * @throws {LoginFailedError} If a login to another role has a service's SVID or alias.
  */
 export function confineServiceLogin(
-  host: Reader,
+  runtime: Reader,
   call: Call,
   presented: LoginGrant,
   subjects: readonly string[],
 ): ConfinedLogin {
-  const service = findLoginService(host, call, presented);
-  const placed = service === undefined ? [] : listServiceLinks(host, call.mount.namespace, service);
+  const service = findLoginService(runtime, call, presented);
+  const placed = service === undefined ? [] : listServiceLinks(runtime, call.mount.namespace, service);
   const grant = {
     ...presented,
-    provenance: prependLinks(placed, resolveServiceLinks(host, presented.provenance ?? [])),
+    provenance: prependLinks(placed, resolveServiceLinks(runtime, presented.provenance ?? [])),
   };
   if (grant.alias?.name.toLowerCase().startsWith(serviceAliasPrefix) === true)
     refuse(`an alias that starts with "${serviceAliasPrefix}" belongs to a service`);
-  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(host, grant, subject)))
+  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(runtime, grant, subject)))
     if (namespace !== call.mount.namespace || name !== service?.name)
       refuse("the SVID of a service can log in only to that service's role");
   if (service === undefined) return { grant, subjectFacts: [] };
   const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
-  if (!('hosts' in place)) return replaceAlias(host, call, grant, service.name);
+  if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
   // Minting records nothing, so a former host can obtain an SVID whose time is later than that of the move.
-  const hasMoved = readRevokedMs(host.state(getCallScope(call).mounts.service), service.name) !== undefined;
-  if (hasMoved && !isFromHostGroup(host, call, grant, place.hosts))
+  const hasMoved = readRevokedMs(runtime.state(getCallScope(call).mounts.service), service.name) !== undefined;
+  if (hasMoved && !isFromHostGroup(runtime, call, grant, place.hosts))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
 }
@@ -66,11 +66,11 @@ function refuse(reason: string): never {
   throw new LoginFailedError('denied', 'permission denied', reason);
 }
 
-function findLoginService(host: Reader, call: Call, grant: LoginGrant): ServiceRecord | undefined {
+function findLoginService(runtime: Reader, call: Call, grant: LoginGrant): ServiceRecord | undefined {
   const role = grant.role?.toLowerCase() ?? '';
   if (!role.startsWith(serviceRolePrefix)) return undefined;
   const service = readServiceRecord(
-    host.state(getCallScope(call).mounts.service),
+    runtime.state(getCallScope(call).mounts.service),
     role.slice(serviceRolePrefix.length),
   );
   return service?.loginMount === call.mount.id ? service : undefined;
@@ -78,7 +78,7 @@ function findLoginService(host: Reader, call: Call, grant: LoginGrant): ServiceR
 
 /** Finds the current or recently deleted service with a SPIFFE ID. An SVID's link to its ID names the minting namespace. */
 function listSvidServices(
-  host: Reader,
+  runtime: Reader,
   { provenance = [] }: LoginGrant,
   id: string,
 ): readonly { readonly namespace: string; readonly name: string }[] {
@@ -87,21 +87,23 @@ function listSvidServices(
   return provenance.flatMap(({ principal }) => {
     const namespace = parsePrincipal(principal, 'login')?.namespace;
     if (namespace === undefined || principal !== derivePrincipal(namespace, 'login', id)) return [];
-    const state = host.state(getNamespaceMounts(namespace).service);
+    const state = runtime.state(getNamespaceMounts(namespace).service);
     return (readServiceRecord(state, name) ?? readRevokedMs(state, name)) === undefined ? [] : { namespace, name };
   });
 }
 
 /** The subject's entity is only linked, like that of a host, so that its containment covers the service's token. */
-function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: string): ConfinedLogin {
+function replaceAlias(runtime: Reader, call: Call, grant: LoginGrant, service: string): ConfinedLogin {
   const { mount, now, random } = call;
   const alias = { name: grant.alias?.name ?? '', metadata: {} };
   const timeMs = getLogTimeMs(call);
   if (
-    isBlocked(host.state(clusterMounts.token), () => [createLink(deriveLoginPathPrincipal(mount, alias.name), timeMs)])
+    isBlocked(runtime.state(clusterMounts.token), () => [
+      createLink(deriveLoginPathPrincipal(mount, alias.name), timeMs),
+    ])
   )
     refuse('the login derives from a contained principal');
-  const state = host.state(getCallScope(call).mounts.identity);
+  const state = runtime.state(getCallScope(call).mounts.identity);
   const subject = resolveLoginEntity({
     state,
     mountAccessor: mount.accessor,
@@ -109,7 +111,7 @@ function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: stri
     now,
     random,
   });
-  if (hasOwnEnforcement(host, call, subject.entityId))
+  if (hasOwnEnforcement(runtime, call, subject.entityId))
     refuse('an MFA enforcement applies to the entity of the job or service account');
   const links = appendIdentityLinks([], { mount, alias, entityId: subject.entityId }, timeMs);
   return {
@@ -124,16 +126,16 @@ function replaceAlias(host: Reader, call: Call, grant: LoginGrant, service: stri
 }
 
 /** Reports whether an enforcement selects an entity or its groups. Those of the auth mount apply to the service's own entity. */
-function hasOwnEnforcement(host: Reader, call: Call, entityId: string): boolean {
+function hasOwnEnforcement(runtime: Reader, call: Call, entityId: string): boolean {
   const scope = getCallScope(call);
-  if (readMfaConfigs(host, scope).every(({ enforcements }) => enforcements.length === 0)) return false;
+  if (readMfaConfigs(runtime, scope).every(({ enforcements }) => enforcements.length === 0)) return false;
   const count = (identity: Identity | undefined): number =>
-    readMfaConstraints(host, scope, { mountAccessor: call.mount.accessor, mountType: '', identity }).length;
-  return count(readIdentity(host, scope, entityId)) > count(undefined);
+    readMfaConstraints(runtime, scope, { mountAccessor: call.mount.accessor, mountType: '', identity }).length;
+  return count(readIdentity(runtime, scope, entityId)) > count(undefined);
 }
 
-function isFromHostGroup(host: Reader, call: Call, { provenance = [] }: LoginGrant, group: string): boolean {
-  const state = ignoreConflicts(host.state(getCallScope(call).mounts.identity), 'a host never changes its group');
+function isFromHostGroup(runtime: Reader, call: Call, { provenance = [] }: LoginGrant, group: string): boolean {
+  const state = ignoreConflicts(runtime.state(getCallScope(call).mounts.identity), 'a host never changes its group');
   const minter = readEntity(state, toLinkedEntities(provenance).at(-1)?.entityId ?? '');
   const prefix = formatMetadataAlias(getHostGroupRoleName(group), '');
   return minter?.aliasIds.some((id) => readAlias(state, id)?.name.startsWith(prefix)) === true;

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { ApiRequest } from '../api-request.ts';
 import { findValidToken } from '../authenticate.ts';
-import type { Host } from '../host.ts';
+import type { Runtime } from '../runtime.ts';
 import type { NodeRouteDescription } from '../node-route.ts';
 import { resolveRequestScope } from '../pipeline/1-resolve/resolve-scope.ts';
 import { resolveMount } from '../resolve-mount.ts';
@@ -20,22 +20,22 @@ export interface RequestClass {
 /**
  * Classifies a request by its route and token. Without a valid token, only node-local routes have priority.
  *
- * @param host - Undefined if the state cannot be read.
+ * @param runtime - Undefined if the state cannot be read.
  * @param nodeRoute - The request's node-local route, if it has one.
  */
 export function classifyRequest(
-  host: Host | undefined,
+  runtime: Runtime | undefined,
   request: ApiRequest,
   wallMs: number,
   nodeRoute?: NodeRouteDescription,
 ): RequestClass {
   const isPriority = nodeRoute?.isPriority === true;
   try {
-    const token = host && request.token && findValidToken(host, request.token, host.estimateNowMs(wallMs));
-    if (host !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
-      const home = readScope(host, getTokenNamespace(token));
+    const token = runtime && request.token && findValidToken(runtime, request.token, runtime.estimateNowMs(wallMs));
+    if (runtime !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
+      const home = readScope(runtime, getTokenNamespace(token));
       return {
-        isPriority: isPriority || hasPriorityRoute(host, request),
+        isPriority: isPriority || hasPriorityRoute(runtime, request),
         shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id],
       };
     }
@@ -46,9 +46,9 @@ export function classifyRequest(
   return { isPriority, shareKeys: ['unauthenticated', getNetworkPrefix(request)] };
 }
 
-function hasPriorityRoute(host: Host, request: ApiRequest): boolean {
-  const { scope, operation, path } = resolveRequestScope(host, request);
-  const mount = resolveMount(host, scope, operation, path);
+function hasPriorityRoute(runtime: Runtime, request: ApiRequest): boolean {
+  const { scope, operation, path } = resolveRequestScope(runtime, request);
+  const mount = resolveMount(runtime, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   return found?.kind === 'found' && found.match.route.isPriority;
 }

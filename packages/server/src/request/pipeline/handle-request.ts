@@ -3,8 +3,8 @@ import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import type { AdmittedRequest, Attempt, Outcome } from '../admitted-request.ts';
 import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
-import type { Host } from '../host.ts';
-import type { HostFeatures } from '../host-features.ts';
+import type { Runtime } from '../runtime.ts';
+import type { RuntimeFeatures } from '../runtime-features.ts';
 import { ConflictRetrier } from '../conflicts/conflict-retrier.ts';
 import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
@@ -21,7 +21,7 @@ import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';
-import { recordFailedRequestUse } from '../uses/request-use.ts';
+import { recordFailedRequestUse } from '../inventory/request-use.ts';
 
 /**
  * Handles a request that needs the replicated state. Each step has a numbered folder:
@@ -33,9 +33,13 @@ import { recordFailedRequestUse } from '../uses/request-use.ts';
  *
  * Never throws: errors are returned as replies, and are audited when auditing is available.
  */
-export async function handleRequest(host: Host, received: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
+export async function handleRequest(
+  runtime: Runtime,
+  received: ApiRequest,
+  trace?: RequestTrace,
+): Promise<ApiResponse> {
   const deadline = getRequestDeadline(received, performance.now());
-  const [retrier, first] = [new ConflictRetrier(host.conflicts), {}];
+  const [retrier, first] = [new ConflictRetrier(runtime.conflicts), {}];
   let begun: BegunRequest | undefined;
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
@@ -46,70 +50,72 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
   try {
     for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();
-      const now = await host.confirmRead(deadline);
+      const now = await runtime.confirmRead(deadline);
       trace?.endStep('confirm-read');
-      begun ??= beginRequest(host, received, now);
+      begun ??= beginRequest(runtime, received, now);
       const { request, audited, chargeRoleQuota } = begun;
-      const resolution = attempt === 1 ? begun.resolution : resolveRoute(host, request);
+      const resolution = attempt === 1 ? begun.resolution : resolveRoute(runtime, request);
       progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
       const early =
-        attempt === 1 ? await chargeAndForward(host, request, resolution, { now, deadline, audited }) : undefined;
+        attempt === 1 ? await chargeAndForward(runtime, request, resolution, { now, deadline, audited }) : undefined;
       if (early !== undefined) return early;
-      const admission = admit(host, request, resolution, { now, deadline });
+      const admission = admit(runtime, request, resolution, { now, deadline });
       admitted = admission instanceof Promise ? await admission : admission;
       trace?.admitted(admitted.mount);
       progress = { now, deadline, isPublic: admitted.route.isPublic, token: admitted.token };
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
-      requireWrappable(host, request, admitted);
+      requireWrappable(runtime, request, admitted);
       requireSpendableUse(request.path, admitted.token);
       const chargeLogin = (): Promise<void> => chargeRoleQuota(subject.role ?? '');
       const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
-      const outcome = await commit(host, { request, admitted, deadline, retrier, first, ...hooks });
+      const outcome = await commit(runtime, { request, admitted, deadline, retrier, first, ...hooks });
       if (outcome.kind === 'retry') continue;
       const result = { ...outcome, reply: withWarnings(outcome.reply, admitted, request) };
-      const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
+      const reply = await finalizeResponse(runtime, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
-      const sent = host.features.attachSessionCookie({ request, admitted, deadline }, reply);
+      const sent = runtime.features.attachSessionCookie({ request, admitted, deadline }, reply);
       return { kind: 'reply', requestId: request.requestId, ...sent };
     }
   } catch (error) {
     retrier.endTurn();
     const request = begun?.request ?? { ...received, scope: rootScope };
-    const audited = begun?.audited ?? host.audit.begin(request);
-    const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
-    if (admitted !== undefined) recordFailedRequestUse(host, admitted, error);
-    const refusal = host.toErrorResponse(failure, request);
+    const audited = begun?.audited ?? runtime.audit.begin(request);
+    const failure = progress === undefined ? error : await consumeTokenUseOnFailure(runtime, request, progress, error);
+    if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
+    const refusal = runtime.toErrorResponse(failure, request);
     const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
     // Fail closed: if the error can't be audited, return only the audit failure.
     const response = await audited.refusal(refusal, login).then(
       () => refusal,
-      (cause: unknown) => host.toErrorResponse(cause, request),
+      (cause: unknown) => runtime.toErrorResponse(cause, request),
     );
     // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
-    if (progress !== undefined) setImmediate(recordFailure, host, request, { error, login, nowMs: progress.now });
+    if (progress !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: progress.now });
     return response;
   }
 }
 
 /** Returns a promise only for a plugin, so that any other request is admitted in the turn in which it was resolved. */
 function admit(
-  host: Host,
+  runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
   times: { readonly now: TimeMs; readonly deadline: number },
 ): AdmittedRequest | Promise<AdmittedRequest> {
-  const admitted = admitRequest(host, request, resolution, times);
-  host.features.worker?.requireSupported(admitted);
+  const admitted = admitRequest(runtime, request, resolution, times);
+  runtime.features.worker?.requireSupported(admitted);
   if (resolution.kind !== 'route' || resolution.mount.pluginName === undefined) return admitted;
-  return admitPluginRequest(host, { request, admitted, deadline: times.deadline }, resolution);
+  return admitPluginRequest(runtime, { request, admitted, deadline: times.deadline }, resolution);
 }
 
 /** Runs one attempt. After a conflict, waits until the next one should start. */
-async function commit(host: Host, attempt: Attempt): Promise<Outcome> {
+async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
   const { request, admitted, deadline, retrier } = attempt;
   const isPlugin = admitted.mount.pluginName !== undefined;
-  const outcome = await (isPlugin ? host.features.plugins.decideAndCommit(attempt) : decideAndCommit(host, attempt));
+  const outcome = await (isPlugin
+    ? runtime.features.plugins.decideAndCommit(attempt)
+    : decideAndCommit(runtime, attempt));
   if (outcome.kind === 'retry') {
     const { operation, path, isPriority, lockExemption } = admitted.route;
     const isRevocation = operation === 'delete' || lockExemption === 'revocation';
@@ -122,13 +128,13 @@ async function commit(host: Host, attempt: Attempt): Promise<Outcome> {
 
 /** Keeps a failed login for operators, and a service's denial for its owner. */
 function recordFailure(
-  host: Host,
+  runtime: Runtime,
   request: ScopedRequest,
   failure: { readonly error: unknown; readonly login: LoginFailure | undefined; readonly nowMs: number },
 ): void {
-  if (failure.login !== undefined) host.loginFailures.record(failure.login);
-  const denial = describeServiceDenial({ ...failure, request, token: host.audit.findCallerToken(request) });
-  if (denial !== undefined) host.serviceDenials.record(denial);
+  if (failure.login !== undefined) runtime.loginFailures.record(failure.login);
+  const denial = describeServiceDenial({ ...failure, request, token: runtime.audit.findCallerToken(request) });
+  if (denial !== undefined) runtime.serviceDenials.record(denial);
 }
 
 /** A resolved request, with the resolution for its first attempt and the writer of its audit lines. */
@@ -139,22 +145,22 @@ interface BegunRequest {
   readonly chargeRoleQuota: (role: string) => Promise<void>;
 }
 
-function beginRequest(host: Host, received: ApiRequest, now: TimeMs): BegunRequest {
-  const { request, resolution } = resolveRequest(host, received, now);
-  const chargeRoleQuota = createRoleQuotaCharger(host, request, resolution);
-  return { request, resolution, audited: host.audit.begin(request, resolution), chargeRoleQuota };
+function beginRequest(runtime: Runtime, received: ApiRequest, now: TimeMs): BegunRequest {
+  const { request, resolution } = resolveRequest(runtime, received, now);
+  const chargeRoleQuota = createRoleQuotaCharger(runtime, request, resolution);
+  return { request, resolution, audited: runtime.audit.begin(request, resolution), chargeRoleQuota };
 }
 
 /** Charges the request's rate limit quotas. Returns a response if the request is not to be handled here. */
 function chargeAndForward(
-  host: Host,
+  runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
-  context: Parameters<HostFeatures['forward']>[1],
+  context: Parameters<RuntimeFeatures['forward']>[1],
 ): Promise<ApiResponse | undefined> {
-  const { worker, forward } = host.features;
+  const { worker, forward } = runtime.features;
   if (worker !== undefined) return worker.accept(request, resolution, context.now);
-  chargeRateLimitQuota(host, request, context.now, resolution);
+  chargeRateLimitQuota(runtime, request, context.now, resolution);
   return forward(request, context);
 }
 

@@ -32,8 +32,8 @@ test('revocations that wait for a slow standby make no other request queue', asy
   });
   const standby = Promise.withResolvers<readonly string[]>();
   const revoke = async ({ requestId, releaseSlot }: ApiRequest): Promise<ApiResponse> => {
-    const host = { waitForStandby: () => standby.promise };
-    return { kind: 'reply', requestId, reply: await warnUnlessReplicated(host, {}, Infinity, releaseSlot) };
+    const runtime = { waitForStandby: () => standby.promise };
+    return { kind: 'reply', requestId, reply: await warnUnlessReplicated(runtime, {}, Infinity, releaseSlot) };
   };
   const revocations = Array.from({ length: windowSlotsMin }, () => shedder.run(request, revoke));
   await setImmediate();
@@ -54,9 +54,9 @@ test('a request keeps its slot in a cluster without a standby', async () => {
 });
 
 test('the outcome of a stored key is unknown if the standby does not confirm it', async () => {
-  const host = { state: () => new MemoryState().readable, waitForStandby: () => Promise.resolve(['west']) };
-  await expect(requireKeyReplicated(host, 1)).rejects.toMatchObject({ code: 'outcome-unknown' });
-  const replay = (reply: string): Promise<unknown> => replayReply(host, Object({ reply }), 1);
+  const runtime = { state: () => new MemoryState().readable, waitForStandby: () => Promise.resolve(['west']) };
+  await expect(requireKeyReplicated(runtime, 1)).rejects.toMatchObject({ code: 'outcome-unknown' });
+  const replay = (reply: string): Promise<unknown> => replayReply(runtime, Object({ reply }), 1);
   await expect(replay('{"hasKeyFact":true}')).rejects.toMatchObject({ code: 'outcome-unknown' });
   expect(await replay('{"data":{}}')).toEqual({ data: {} });
 });

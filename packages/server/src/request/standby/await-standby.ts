@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import { readWaiverEndMs } from '@lockstep/engine-system/standby-settings';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { LogWriter } from '../host-interfaces.ts';
+import type { LogWriter } from '../runtime-interfaces.ts';
 import { keyStandbyWaitMs, revocationStandbyWaitMs, standbyWaitDeadlineMarginMs } from './limits.ts';
 
 export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
@@ -16,7 +16,7 @@ export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
  * @param releaseSlot - See `ApiRequest.releaseSlot`. Otherwise a slow standby would make ordinary requests queue.
  */
 export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
-  host: Pick<StandbyWaiter, 'waitForStandby'>,
+  runtime: Pick<StandbyWaiter, 'waitForStandby'>,
   reply: R,
   deadline: number,
   releaseSlot?: () => void,
@@ -24,7 +24,7 @@ export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
   const leftMs = deadline - performance.now() - standbyWaitDeadlineMarginMs;
   // Without a standby, the wait ends within this turn of the event loop, and the request keeps its slot.
   const release = releaseSlot && setImmediate(releaseSlot);
-  const regions = await host.waitForStandby(Math.min(revocationStandbyWaitMs, leftMs));
+  const regions = await runtime.waitForStandby(Math.min(revocationStandbyWaitMs, leftMs));
   clearImmediate(release);
   if (regions.length === 0) return reply;
   const warning = `${standbyWarningPrefix}${formatRegions(regions)} has not confirmed this change, and a promotion before it catches up would undo it; see lockstep region status`;
@@ -32,8 +32,8 @@ export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
 }
 
 /** See `ClusterView.requireStandby`. `nowMs` is the cluster time. */
-export async function requireStandby(host: StandbyWaiter, nowMs: number): Promise<void> {
-  const regions = await waitUnlessWaived(host, nowMs);
+export async function requireStandby(runtime: StandbyWaiter, nowMs: number): Promise<void> {
+  const regions = await waitUnlessWaived(runtime, nowMs);
   if (regions.length === 0) return;
   throw new StandbyUnavailableError(
     `${formatRegions(regions)} is unreachable or lags, so a promotion could lose a new key or password; wait for it (lockstep region status), or accept that risk with lockstep write sys/regions/waiver ttl=1h`,
@@ -45,8 +45,8 @@ export async function requireStandby(host: StandbyWaiter, nowMs: number): Promis
  *
  * @throws {LockstepError} `outcome-unknown` if it does not confirm, unless an operator waived that.
  */
-export async function requireKeyReplicated(host: StandbyWaiter, nowMs: number): Promise<void> {
-  const regions = await waitUnlessWaived(host, nowMs);
+export async function requireKeyReplicated(runtime: StandbyWaiter, nowMs: number): Promise<void> {
+  const regions = await waitUnlessWaived(runtime, nowMs);
   if (regions.length === 0) return;
   throw new LockstepError(
     'outcome-unknown',
@@ -55,8 +55,8 @@ export async function requireKeyReplicated(host: StandbyWaiter, nowMs: number): 
 }
 
 /** Waits until the standby has a CA rotation that was recorded without waiting. A waiver has no effect. */
-export async function requireCaReplicated(host: StandbyWaiter): Promise<void> {
-  const regions = await host.waitForStandby(keyStandbyWaitMs);
+export async function requireCaReplicated(runtime: StandbyWaiter): Promise<void> {
+  const regions = await runtime.waitForStandby(keyStandbyWaitMs);
   if (regions.length === 0) return;
   throw new StandbyUnavailableError(
     `${standbyWarningPrefix}${formatRegions(regions)} has not confirmed the latest rotation of this CA, which could not wait, and a promotion could lose its key; see lockstep region status`,
@@ -74,9 +74,9 @@ export const isCausedByStandby = (error: unknown): boolean =>
   error instanceof StandbyUnavailableError || (error instanceof LockstepError && isCausedByStandby(error.cause));
 
 /** A waiver does not skip the wait, so that a standby that has returned protects keys again. */
-async function waitUnlessWaived(host: StandbyWaiter, nowMs: number): Promise<readonly string[]> {
-  const regions = await host.waitForStandby(keyStandbyWaitMs);
-  return regions.length > 0 && readWaiverEndMs(host.state(clusterMounts.system)) > nowMs ? [] : regions;
+async function waitUnlessWaived(runtime: StandbyWaiter, nowMs: number): Promise<readonly string[]> {
+  const regions = await runtime.waitForStandby(keyStandbyWaitMs);
+  return regions.length > 0 && readWaiverEndMs(runtime.state(clusterMounts.system)) > nowMs ? [] : regions;
 }
 
 function formatRegions(regions: readonly string[]): string {

@@ -17,7 +17,7 @@ import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingSlotsPerClient, publicWrappingSlotsPerPool } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 import { getTenantId, type Scope } from '../scope.ts';
 
 /** Marks the token. A token that a client creates has a display name that starts with `token`. */
@@ -57,13 +57,13 @@ export function getPublicWrappingOrigin({ meta }: Token): NamespaceId {
  * @throws {LockstepError} `rate-limited` if the client has no free slot.
  */
 export function occupyPublicWrappingSlot(
-  host: StateReader,
+  runtime: StateReader,
   admitted: WrappedRequest,
   { tokenId, reply }: { readonly tokenId: string; readonly reply: Reply },
 ): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } {
   const { factVersion } = admitted.call;
   const mount = rootNamespaceMounts.cubbyhole;
-  const { path, previousId } = findFreePublicWrappingSlot(host, admitted, reply);
+  const { path, previousId } = findFreePublicWrappingSlot(runtime, admitted, reply);
   const key = cubbyholePrefix(slotsOwner) + path;
   const toRecord = (fact: CubbyholeFact): FactRecord => ({ mount, factVersion, fact: cubbyholeFacts.encode(fact) });
   const revoked = tokenFacts.encode({ type: 'tokenRevoked', id: previousId, orphansChildren: false });
@@ -76,7 +76,7 @@ export function occupyPublicWrappingSlot(
       ...(previousId === '' ? [] : removal),
       toRecord({ type: 'valueStored', tokenId: slotsOwner, path, value: Buffer.from(tokenId) }),
     ],
-    expects: [{ kind: 'unchanged', mount, key, version: host.state(mount).version(key) }],
+    expects: [{ kind: 'unchanged', mount, key, version: runtime.state(mount).version(key) }],
   };
 }
 
@@ -86,15 +86,15 @@ export function occupyPublicWrappingSlot(
  * @throws {LockstepError} `rate-limited` if the client has none.
  */
 export function findFreePublicWrappingSlot(
-  host: StateReader,
+  runtime: StateReader,
   admitted: WrappedRequest,
   reply: Reply = {},
 ): { readonly path: string; readonly previousId: string } {
   const { now, random } = admitted.call;
   const reason = 'only the slot that is picked must stay free';
-  const slots = ignoreConflicts(host.state(rootNamespaceMounts.cubbyhole), reason);
-  const tokens = ignoreConflicts(host.state(clusterMounts.token), reason);
-  const free = listClientSlots(host, admitted, reply)
+  const slots = ignoreConflicts(runtime.state(rootNamespaceMounts.cubbyhole), reason);
+  const tokens = ignoreConflicts(runtime.state(clusterMounts.token), reason);
+  const free = listClientSlots(runtime, admitted, reply)
     .map((path) => ({ path, previousId: Buffer.from(slots.get(cubbyholePrefix(slotsOwner) + path) ?? []).toString() }))
     .filter(({ previousId }) => !isTokenAlive(tokens, previousId, now));
   const slot = free[random(2).readUInt16BE() % free.length];
@@ -110,13 +110,13 @@ export function findFreePublicWrappingSlot(
  * Returns the slots that a client may occupy. Clients with a token or a first factor have a separate pool, which an
  * anonymous flood cannot fill. A tenant can create any number of tokens and users, so it is one client in that pool.
  */
-function listClientSlots(host: StateReader, admitted: WrappedRequest, reply: Reply): readonly string[] {
+function listClientSlots(runtime: StateReader, admitted: WrappedRequest, reply: Reply): readonly string[] {
   const { scope, token, call } = admitted;
   const isAnonymous = isUnauthenticated(admitted) && reply.auth === undefined;
   const tenant = getTenantId(scope);
   const network = getNetworkPrefix({ remoteAddress: call.from?.address });
   const identified = tenant === rootNamespace ? (token?.id ?? network) : tenant;
-  const digest = createHmac('sha512', readSalt(host.state(clusterMounts.token)))
+  const digest = createHmac('sha512', readSalt(runtime.state(clusterMounts.token)))
     .update(isAnonymous ? network : identified)
     .digest();
   return Array.from(

@@ -21,7 +21,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
 import { isLoginRoute } from '../login/login-failures.ts';
 import { requireRoomForWrapping } from '../namespace-quotas.ts';
 import {
@@ -45,7 +45,7 @@ export interface WrappingTokenFacts {
  * detect interception.
  */
 export function buildWrappingToken(
-  host: StateReader,
+  runtime: StateReader,
   admitted: WrappedRequest,
   reply: Reply,
   { path, isPublic, ttlSeconds: requestedSeconds, links }: WrappingTerms,
@@ -58,22 +58,26 @@ export function buildWrappingToken(
       `a wrapped response of a public path has at most ${publicWrappingBytesMax} bytes; omit X-Vault-Wrap-TTL`,
     );
   const ttlSeconds = isPublic ? Math.min(requestedSeconds, publicWrappingTtlSecondsMax) : requestedSeconds;
-  requireTtlOutsideStep(host.getRequestTime(now), ttlSeconds);
+  requireTtlOutsideStep(runtime.getRequestTime(now), ttlSeconds);
   const scope = isPublic ? rootScope : admitted.scope;
   const namespace = encodeNamespaceId(scope.id);
   const token = generateToken(random);
-  const id = deriveTokenId(readSalt(host.state(clusterMounts.token)), token);
+  const id = deriveTokenId(readSalt(runtime.state(clusterMounts.token)), token);
   const accessor = deriveAccessor(token);
   const record = buildRecord({ id, accessor, path, namespace, ttlSeconds, createdMs: now });
   const hasLinks = !isPublic && factVersion >= provenanceFactVersion;
   const issued = tokenFacts.encode({
     type: 'tokenIssued',
-    ...(hasLinks ? withLinks(record, inheritLinks(host, admitted, reply, links), now + host.time.offsetMs) : record),
+    ...(hasLinks
+      ? withLinks(record, inheritLinks(runtime, admitted, reply, links), now + runtime.time.offsetMs)
+      : record),
     ...(isPublic ? getPublicWrappingFields(admitted.scope, path) : {}),
   });
   const marked = tokenFacts.encode({ type: 'tokenDependentAdded', id, namespace });
   const stored = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedResponsePath, value });
-  const slot = isPublic ? occupyPublicWrappingSlot(host, admitted, { tokenId: id, reply }) : { facts: [], expects: [] };
+  const slot = isPublic
+    ? occupyPublicWrappingSlot(runtime, admitted, { tokenId: id, reply })
+    : { facts: [], expects: [] };
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
   const wrappedAccessor = reply.auth?.accessor ?? reply.credentialAccessor;
   return {
@@ -93,13 +97,13 @@ export function buildWrappingToken(
  * lost. After many rewraps it omits earlier callers, who could as well have unwrapped the reply.
  */
 function inheritLinks(
-  host: StateReader,
+  runtime: StateReader,
   { caller, scope }: WrappedRequest,
   { auth }: Reply,
   replaced: readonly Link[] | undefined,
 ): readonly Link[] {
   const links =
-    replaced ?? (auth && readTokenRecordByAccessor(host.state(clusterMounts.token), scope.id, auth.accessor)?.links);
+    replaced ?? (auth && readTokenRecordByAccessor(runtime.state(clusterMounts.token), scope.id, auth.accessor)?.links);
   return appendLinks(links?.slice(0, linksPerCredentialMax) ?? [], caller?.provenance ?? []);
 }
 
@@ -141,10 +145,10 @@ export function isPublicReply({ route, token }: AdmittedRequest, { auth }: Reply
  * Throws if the request's wrapping TTL is invalid, or if there is no room for its wrapping token. Call it before the
  * handler runs, because a later refusal would lose the result of a write.
  */
-export function requireWrappable(host: StateReader, request: ApiRequest, admitted: AdmittedRequest): void {
+export function requireWrappable(runtime: StateReader, request: ApiRequest, admitted: AdmittedRequest): void {
   const ttlSeconds = parseWrapTtl(request);
   if (ttlSeconds === undefined) return;
   requireTtlOutsideStep(admitted.call, ttlSeconds);
-  if (isPublicReply(admitted, {}) && !isLoginRoute(admitted)) findFreePublicWrappingSlot(host, admitted);
-  else requireRoomForWrapping(host, admitted.scope);
+  if (isPublicReply(admitted, {}) && !isLoginRoute(admitted)) findFreePublicWrappingSlot(runtime, admitted);
+  else requireRoomForWrapping(runtime, admitted.scope);
 }

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter, TokenVerifier } from '../../../request/host-interfaces.ts';
+import type { LogWriter, TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';
 import { findEventBlockAfter, isEventPositionBefore, getOldestEventPosition } from '../../../apply/event-history.ts';
 import { matchesEventFilter } from '../subscriptions.ts';
@@ -14,10 +14,10 @@ import { postWebhookEvent } from './post-event.ts';
 import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
-import type { Host } from '../../../request/host.ts';
+import type { Runtime } from '../../../request/runtime.ts';
 
 export interface WebhookDeliveryDependencies {
-  readonly host: LogWriter & TokenVerifier & Pick<Host, 'uses' | 'estimateNowMs'>;
+  readonly runtime: LogWriter & TokenVerifier & Pick<Runtime, 'uses' | 'estimateNowMs'>;
   /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
   /** Whether this node is the leader, and unsealed. */
@@ -41,59 +41,59 @@ export async function deliverPendingWebhookEvents(
   context: WebhookDeliveryDependencies,
   name: string,
 ): Promise<boolean> {
-  const { host, isDue, signal } = context;
+  const { runtime, isDue, signal } = context;
   const mount = clusterMounts.event;
-  if (!hasWork(host, readWebhookProgress(host.state(mount), name))) return false;
+  if (!hasWork(runtime, readWebhookProgress(runtime.state(mount), name))) return false;
   // Confirm the quorum first, so that a deposed leader does not deliver events.
-  const now = await host.confirmRead(performance.now() + requestDeadlineMs);
+  const now = await runtime.confirmRead(performance.now() + requestDeadlineMs);
   const started = performance.now();
   const elapsedMs = (): number => Math.floor(performance.now() - started);
-  const webhook = readWebhook(host.state(mount), name);
-  const before = readWebhookProgress(host.state(mount), name);
+  const webhook = readWebhook(runtime.state(mount), name);
+  const before = readWebhookProgress(runtime.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
-  const { restoredIndex } = host;
+  const { restoredIndex } = runtime;
   const key = webhookProgressStorageKey(name);
-  const expects = [{ kind: 'unchanged', mount, key, version: host.state(mount).version(key) }] as const;
+  const expects = [{ kind: 'unchanged', mount, key, version: runtime.state(mount).version(key) }] as const;
   const isCurrent = (): boolean =>
-    !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
+    !signal.aborted && isDue() && runtime.restoredIndex === restoredIndex && runtime.areExpectationsMet(expects, now);
   const mayContinue = (): boolean =>
-    elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && areRequestedCallsAllowed(host);
+    elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && areRequestedCallsAllowed(runtime);
   const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
   if (progress === before || !isCurrent()) return false;
   const isOutOfTime = elapsedMs() >= webhookProgressSaveIntervalMs;
   const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
-  const facts = [{ mount, factVersion: host.factVersion, fact }];
-  await host.recordFacts({ facts, expects, decidedMs: now }, performance.now() + requestDeadlineMs);
+  const facts = [{ mount, factVersion: runtime.factVersion, fact }];
+  await runtime.recordFacts({ facts, expects, decidedMs: now }, performance.now() + requestDeadlineMs);
   return isOutOfTime;
 }
 
-function hasWork(host: LogWriter & TokenVerifier, progress: Progress): boolean {
-  return skipGap(host, progress) !== progress || findNextBlock(host, progress) !== undefined;
+function hasWork(runtime: LogWriter & TokenVerifier, progress: Progress): boolean {
+  return skipGap(runtime, progress) !== progress || findNextBlock(runtime, progress) !== undefined;
 }
 
 /**
  * Advances a webhook's delivery position past events that are no longer stored. Returns `progress` itself if no events
  * are missing.
  */
-function skipGap(host: LogWriter & TokenVerifier, progress: Progress): Progress {
-  const { restoredMs } = host;
-  const oldest = getOldestEventPosition(host.state(clusterMounts.event), host);
+function skipGap(runtime: LogWriter & TokenVerifier, progress: Progress): Progress {
+  const { restoredMs } = runtime;
+  const oldest = getOldestEventPosition(runtime.state(clusterMounts.event), runtime);
   if (progress.restoredMs === restoredMs && !isEventPositionBefore(progress, oldest)) return progress;
   return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
 }
 
-function findNextBlock(host: LogWriter & TokenVerifier, progress: Progress): EventBlock | undefined {
-  return findEventBlockAfter(host.state(clusterMounts.event), progress, host);
+function findNextBlock(runtime: LogWriter & TokenVerifier, progress: Progress): EventBlock | undefined {
+  return findEventBlockAfter(runtime.state(clusterMounts.event), progress, runtime);
 }
 
 async function deliver(round: Round, before: Progress): Promise<Progress> {
-  const { host, webhook } = round;
+  const { runtime, webhook } = round;
   let progress = before;
   while (round.mayContinue() && progress.retryAtMs <= round.nowMs()) {
-    const acl = resolveWebhookAcl(host, webhook);
+    const acl = resolveWebhookAcl(runtime, webhook);
     if (acl === undefined) break;
-    progress = skipGap(host, progress);
-    const block = findNextBlock(host, progress);
+    progress = skipGap(runtime, progress);
+    const block = findNextBlock(runtime, progress);
     if (block === undefined) break;
     const { index, events } = block;
     const from = index === progress.index ? progress.count : 0;
@@ -109,13 +109,13 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
         at = from + offset;
     });
     const next = events[at];
-    if (next !== undefined) recordWebhookUse(host, webhook, round.nowMs(), next);
+    if (next !== undefined) recordWebhookUse(runtime, webhook, round.nowMs(), next);
     progress =
       next === undefined
         ? { ...progress, index, count: events.length }
         : await attemptDelivery(
             round,
-            toPublishedEvent(next, block, at + 1, { source: round.source, namespace: '', rollback: host.rollback }),
+            toPublishedEvent(next, block, at + 1, { source: round.source, namespace: '', rollback: runtime.rollback }),
             {
               ...progress,
               index,
@@ -130,8 +130,8 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
 
 /** Posts one event and returns the updated progress. `progress` is the position just before the event. */
 async function attemptDelivery(round: Round, event: PublishedEvent, progress: Progress): Promise<Progress> {
-  const { host, webhook, signal } = round;
-  const error = await postWebhookEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });
+  const { runtime, webhook, signal } = round;
+  const error = await postWebhookEvent(webhook, event, { clusterId: runtime.clusterId, nowMs: round.nowMs(), signal });
   const nowMs = round.nowMs();
   const done = { ...progress, count: progress.count + 1, attempts: 0 };
   if (error === undefined) return { ...done, delivered: progress.delivered + 1, deliveredMs: nowMs, retryAtMs: 0 };

@@ -1,7 +1,7 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
-import type { TokenVerifier } from '../../../request/host-interfaces.ts';
+import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { formatEventPosition } from '../../../apply/event-history.ts';
 import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
@@ -13,11 +13,11 @@ import { webhookEngineSpec } from '../../../apply/webhooks/engine.ts';
 const route = createRouteFactory<WebhookFact>();
 
 /** Creates the routes under `sys/events/webhooks`. */
-export function createWebhookRoutes(host: TokenVerifier): Engine {
-  return defineEngine<WebhookFact>({ ...webhookEngineSpec, routes: buildRoutes(host) });
+export function createWebhookRoutes(runtime: TokenVerifier): Engine {
+  return defineEngine<WebhookFact>({ ...webhookEngineSpec, routes: buildRoutes(runtime) });
 }
 
-function buildRoutes(host: TokenVerifier): readonly Route<WebhookFact>[] {
+function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
   const itemRoute = { path: 'events/webhooks/:name', needsSudo: true, fields: { name: webhookFields.name } };
   return [
     route({
@@ -35,7 +35,8 @@ function buildRoutes(host: TokenVerifier): readonly Route<WebhookFact>[] {
       handle: ({ state }, { name }) => {
         const webhook = readWebhook(state, name);
         return {
-          reply: webhook === undefined ? {} : { data: formatWebhook(host, webhook, readWebhookProgress(state, name)) },
+          reply:
+            webhook === undefined ? {} : { data: formatWebhook(runtime, webhook, readWebhookProgress(state, name)) },
         };
       },
     }),
@@ -45,7 +46,7 @@ function buildRoutes(host: TokenVerifier): readonly Route<WebhookFact>[] {
       summary: "Create or change a webhook; it receives the events that the caller's policies allow",
       fields: webhookFields,
       exists: ({ state }, { name }) => readWebhook(state, name) !== undefined,
-      handle: (call, values) => writeWebhook(host, call, values),
+      handle: (call, values) => writeWebhook(runtime, call, values),
     }),
     route({
       ...itemRoute,
@@ -57,7 +58,7 @@ function buildRoutes(host: TokenVerifier): readonly Route<WebhookFact>[] {
   ];
 }
 
-function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress): JsonObject {
+function formatWebhook(runtime: TokenVerifier, webhook: Webhook, progress: Progress): JsonObject {
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString());
   return {
     url: webhook.url,
@@ -68,8 +69,8 @@ function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress
     max_attempts: webhook.attemptsMax,
     policies: webhook.policies,
     entity_id: webhook.entityId,
-    state: getDeliveryState(host, webhook, progress),
-    position: formatEventPosition(progress, host.rollback),
+    state: getDeliveryState(runtime, webhook, progress),
+    position: formatEventPosition(progress, runtime.rollback),
     delivered: progress.delivered,
     dropped: progress.dropped,
     gaps: progress.gaps,
@@ -81,8 +82,8 @@ function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress
   };
 }
 
-function getDeliveryState(host: TokenVerifier, webhook: Webhook, progress: Progress): string {
-  if (!areRequestedCallsAllowed(host)) return 'paused';
-  if (resolveWebhookAcl(host, webhook) === undefined) return 'denied';
+function getDeliveryState(runtime: TokenVerifier, webhook: Webhook, progress: Progress): string {
+  if (!areRequestedCallsAllowed(runtime)) return 'paused';
+  if (resolveWebhookAcl(runtime, webhook) === undefined) return 'denied';
   return progress.retryAtMs === 0 ? 'active' : 'failing';
 }

@@ -1,10 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
 import { resolvePermissions } from '../../../request/authenticate.ts';
-import type { TokenVerifier } from '../../../request/host-interfaces.ts';
+import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { rootScope } from '../../../request/scope.ts';
-import type { UseObserver } from '../../../request/uses/use-recorder.ts';
+import type { UseObserver } from '../../../request/inventory/use-recorder.ts';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { getEventDataPath } from '../published-event.ts';
 import { issuedTokenCodec } from '@lockstep/auth/token/facts.generated';
@@ -16,8 +16,8 @@ import { clusterMounts } from '@lockstep/storage/mounts';
  * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
  * longer subscribe to the webhook's events.
  */
-export function resolveWebhookAcl(host: TokenVerifier, webhook: Webhook): Acl | undefined {
-  const acl = resolveOwnerAcl(host, webhook);
+export function resolveWebhookAcl(runtime: TokenVerifier, webhook: Webhook): Acl | undefined {
+  const acl = resolveOwnerAcl(runtime, webhook);
   const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };
   return acl?.allows(getSubscribePath(webhook), 'read', given) === true ? acl : undefined;
 }
@@ -35,11 +35,11 @@ function getSubscribePath({ types }: Webhook): string {
   return `sys/events/subscribe/${types}`;
 }
 
-function resolveOwnerAcl(host: TokenVerifier, webhook: Webhook): Acl | undefined {
+function resolveOwnerAcl(runtime: TokenVerifier, webhook: Webhook): Acl | undefined {
   const owner = { ...webhook, namespace: '', id: '', accessor: '' };
-  if (isBlocked(host.state(clusterMounts.token), () => getTokenLinks(owner))) return undefined;
+  if (isBlocked(runtime.state(clusterMounts.token), () => getTokenLinks(owner))) return undefined;
   try {
-    return resolvePermissions(host, owner, rootScope)?.acl;
+    return resolvePermissions(runtime, owner, rootScope)?.acl;
   } catch (error) {
     // Deny access if the policies of the client that configured the webhook exceed the ACL size limit.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;

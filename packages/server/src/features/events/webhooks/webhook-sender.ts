@@ -33,10 +33,10 @@ export class WebhookSender {
   }
 
   #check(): void {
-    const { host, isDue } = this.#parts;
+    const { runtime, isDue } = this.#parts;
     try {
       if (!isDue()) return;
-      for (const name of readWebhookNames(host.state(clusterMounts.event))) {
+      for (const name of readWebhookNames(runtime.state(clusterMounts.event))) {
         if (this.#running.has(name)) continue;
         const running = this.#deliver(name)
           .catch(this.#onFault)
@@ -49,12 +49,12 @@ export class WebhookSender {
   }
 
   async #deliver(name: string): Promise<void> {
-    const { host } = this.#parts;
-    const webhook = readWebhook(host.state(clusterMounts.event), name);
-    const nowMs = host.estimateNowMs(0);
+    const { runtime } = this.#parts;
+    const webhook = readWebhook(runtime.state(clusterMounts.event), name);
+    const nowMs = runtime.estimateNowMs(0);
     // A webhook needs its permissions even while it has no events.
-    if (webhook !== undefined && nowMs > 0 && resolveWebhookAcl(host, webhook) !== undefined)
-      recordWebhookUse(host, webhook, nowMs);
+    if (webhook !== undefined && nowMs > 0 && resolveWebhookAcl(runtime, webhook) !== undefined)
+      recordWebhookUse(runtime, webhook, nowMs);
     let hasMore = true;
     while (hasMore) hasMore = await deliverPendingWebhookEvents(this.#parts, name);
   }

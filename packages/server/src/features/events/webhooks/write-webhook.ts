@@ -3,7 +3,7 @@ import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import type { TokenVerifier } from '../../../request/host-interfaces.ts';
+import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
@@ -51,7 +51,7 @@ export const webhookFields = refuseNulls({
 });
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
-export function writeWebhook(host: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
+export function writeWebhook(runtime: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
   // Reject tokens issued by the Vault server being migrated from. Their entities do not exist in this cluster, so deny
@@ -70,11 +70,11 @@ export function writeWebhook(host: TokenVerifier, call: Call, values: Values): D
   // privileged webhook to its own server.
   const { policies, entityId, provenance: links } = caller;
   const webhook = { name, ...mergeSettings(values, before), policies, entityId, links };
-  if (resolveWebhookAcl(host, webhook) === undefined)
+  if (resolveWebhookAcl(runtime, webhook) === undefined)
     throw new LockstepError('denied', 'permission denied', {
       hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
     });
-  return { facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }], reply: {} };
+  return { facts: [{ type: 'webhookWritten', webhook, restoredMs: runtime.restoredMs }], reply: {} };
 }
 
 function mergeSettings(

@@ -11,13 +11,13 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import { decodeTransaction, type Transaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { recordInBatches } from '../../../request/batches.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import type { LogWriter } from '../../../request/host-interfaces.ts';
+import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
 import { failbackEntriesPerRequestMax, failbackRequestBytesMax } from './limits.ts';
 import { examineLostTransaction } from './lost-transaction.ts';
 
 interface FailbackContext {
-  readonly host: LogWriter;
+  readonly runtime: LogWriter;
   readonly sealController: Pick<SealController, 'barrier'>;
 }
 
@@ -64,8 +64,8 @@ const bodyFields = {
 };
 
 async function handleEntries(node: FailbackContext, request: ApiRequest, mustRepeat: boolean): Promise<Reply> {
-  const { host } = node;
-  if (host.rollback.epochs.length === 0)
+  const { runtime } = node;
+  if (runtime.rollback.epochs.length === 0)
     throw new LockstepError('failed-precondition', 'this cluster was never promoted or recovered: it has lost nothing');
   const transactions: JsonObject[] = [];
   const unreadable: number[] = [];
@@ -76,10 +76,10 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
       await setImmediate();
       if (request.signal.aborted) throw new LockstepError('outcome-unknown', 'the client disconnected');
       const transaction = decodeTransaction(bytes);
-      const lost = examineLostTransaction(host, transaction);
+      const lost = examineLostTransaction(runtime, transaction);
       if (lost.length === 0) continue;
       const positions = lost.flatMap(({ repeat }, at) => (repeat === undefined ? [] : [at]));
-      if (mustRepeat) await repeatFacts(host, transaction, positions);
+      if (mustRepeat) await repeatFacts(runtime, transaction, positions);
       transactions.push({
         index: entry.index,
         time: new Date(body?.timeMs ?? 0).toISOString(),
@@ -91,12 +91,12 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
 }
 
 /** Repeats lost facts in one transaction, unless their expectations make it too large or one of them fails. */
-async function repeatFacts(host: LogWriter, transaction: Transaction, positions: readonly number[]): Promise<void> {
-  await recordInBatches(host, positions, {
+async function repeatFacts(runtime: LogWriter, transaction: Transaction, positions: readonly number[]): Promise<void> {
+  await recordInBatches(runtime, positions, {
     bytesMax: transactionBytesMax,
     build: (part) => {
       const reads = new ReadSet();
-      const lost = host.trackReads(reads, () => examineLostTransaction(host, transaction));
+      const lost = runtime.trackReads(reads, () => examineLostTransaction(runtime, transaction));
       return { facts: part.flatMap((at) => lost[at]?.repeat ?? []), expects: reads.take<TransactionExpectation>([]) };
     },
   });

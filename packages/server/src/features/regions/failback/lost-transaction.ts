@@ -13,13 +13,13 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { clusterMounts, getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findEngineForMountId } from '../../../apply/mount-engines.ts';
 import type { FactRecord, Transaction } from '../../../apply/transaction.ts';
-import type { StateReader } from '../../../request/host-interfaces.ts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../../request/resolve-mount.ts';
 import { findScope } from '../../../request/scope.ts';
 import { isMissing } from '../../containment/carryover.ts';
 import { findContainmentScope } from '../../containment/store.ts';
 
-type Host = Pick<StateReader, 'state'>;
+type Runtime = Pick<StateReader, 'state'>;
 
 /** A fact of a transaction that a promotion lost. */
 export interface LostFact {
@@ -36,24 +36,24 @@ const nameFields = ['name', 'path', 'serial', 'issuerId', 'entityId', 'groupId',
 const publicIdTypes = /^(?:alias|entity|group|mfaEnforcement|mfaMethod|mount|namespace)/;
 
 /** Describes the facts of a lost transaction, except for the server's bookkeeping, and selects those to repeat. */
-export function examineLostTransaction(host: Host, transaction: Transaction): readonly LostFact[] {
+export function examineLostTransaction(runtime: Runtime, transaction: Transaction): readonly LostFact[] {
   const isCleanup = isCleanupTransaction(transaction);
   return transaction.facts.flatMap((record): readonly LostFact[] => {
     if (record.mount === internalMountId || record.mount === clusterMounts.uses) return [];
     const { namespace, localId } = splitMountId(record.mount);
-    const system = host.state(getSiblingMounts(record.mount).system);
+    const system = runtime.state(getSiblingMounts(record.mount).system);
     const fact = findEngineForMountId(record.mount, system)?.decodeFact(record.fact);
     const fields = isObject(fact) ? fact : {};
     // A mount that was enabled after the fork has no known engine.
     const type = typeof fields['type'] === 'string' ? fields['type'] : 'unknown';
     if (type === 'chainHeadsReported') return [];
     const description = {
-      namespace: findScope(host, namespace)?.path ?? namespace,
+      namespace: findScope(runtime, namespace)?.path ?? namespace,
       mount: findMountedEngine(system, record.mount)?.view.path ?? localId,
       type,
       name: findSubject(system, type, fields),
     };
-    const repeated = isCleanup ? undefined : selectFactToRepeat(host, record);
+    const repeated = isCleanup ? undefined : selectFactToRepeat(runtime, record);
     return [{ description, repeat: repeated === undefined ? undefined : { ...record, fact: repeated } }];
   });
 }
@@ -64,13 +64,13 @@ function findSubject(system: ReadableState, type: string, fields: { readonly [na
   return name ?? findMountedEngine(system, id)?.view.path ?? id;
 }
 
-function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uint8Array | undefined {
-  const state = host.state(mount);
+function selectFactToRepeat(runtime: Runtime, { mount, fact: bytes }: FactRecord): Uint8Array | undefined {
+  const state = runtime.state(mount);
   const untracked = ignoreConflicts(state, 'the holder of a token or lease must not stop the failback by renewing it');
   if (mount === clusterMounts.token) {
     const fact = tokenFacts.decode(bytes);
     if (fact.type === 'containmentStarted')
-      return isMissing(host, fact) && findContainmentScope(host, fact) !== undefined ? bytes : undefined;
+      return isMissing(runtime, fact) && findContainmentScope(runtime, fact) !== undefined ? bytes : undefined;
     if (fact.type === 'principalRetired') return findRetirement(state, fact.principal) ? undefined : bytes;
     return fact.type === 'tokenRevoked' && readTokenRecord(untracked, fact.id) !== undefined ? bytes : undefined;
   }
@@ -80,7 +80,7 @@ function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uin
     const ids = fact.ids.filter((id) => readLease(untracked, id)?.isRevoking === false);
     return ids.length === 0 ? undefined : leaseFacts.encode({ ...fact, ids });
   }
-  const found = findMountedEngine(host.state(getSiblingMounts(mount).system), mount);
+  const found = findMountedEngine(runtime.state(getSiblingMounts(mount).system), mount);
   return found?.leftMs === undefined && found?.engine.repeatsLostFact?.(bytes, state) === true ? bytes : undefined;
 }
 

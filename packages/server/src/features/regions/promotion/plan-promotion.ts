@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Membership } from '@lockstep/core/raft/types';
-import type { MemberRefusal, QueryTarget } from '../../cluster/member-queries.ts';
+import type { MemberRefusal, QueryTarget } from '../../../background/member-queries.ts';
 import { compareLogPositions, type LogPosition } from './election.ts';
 
 /** What a member of the region reports before a promotion. */

@@ -6,7 +6,7 @@ import { getMemberRegion, listRegionMembers } from '@lockstep/core/regions/regio
 import type { PromotionFiles } from '../../../disk/promotion-files.ts';
 import type { Logger } from '../../../telemetry/log.ts';
 import { createExcludedNodeError } from '../../cluster/excluded-node.ts';
-import type { MemberQueries, MemberQuery } from '../../cluster/member-queries.ts';
+import type { MemberQueries, MemberQuery } from '../../../background/member-queries.ts';
 import { pause } from '../../cluster/pause.ts';
 import { PromotionElection, type VoteRequest } from './election.ts';
 import { promotionPollIntervalMs, promotionQueryTimeoutMs } from './limits.ts';

@@ -14,7 +14,7 @@ import { getLoginMount } from '@lockstep/service/places';
 import { getServicePath, getServiceRoleName, spiffeAuthMount, spiffeMount } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { resolvePermissions } from '../../../request/authenticate.ts';
-import { isEntityContained } from '../../access/holder.ts';
+import { isEntityContained } from '../../inventory/holder.ts';
 import { findServiceAlias } from '../service-entity.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { listCallers } from './instances.ts';
@@ -33,15 +33,15 @@ export interface ServiceLogin {
 const askSecurity = 'ask a security engineer, who can run lockstep contain status';
 
 export async function resolveLogin(context: ServiceContext): Promise<ServiceLogin> {
-  const { host, scope, service } = context;
+  const { runtime, scope, service } = context;
   const rolePath = `${getLoginMount(service.definition.runs_on)}role/${getServiceRoleName(service.name)}`;
   const role = await context.readRole(rolePath);
-  const entityId = findServiceAlias(host, scope, service)?.ownerId ?? '';
+  const entityId = findServiceAlias(runtime, scope, service)?.ownerId ?? '';
   if (role === undefined) return { rolePath, role, entityId, acl: undefined };
   const added = role['token_no_default_policy'] === true ? [] : [defaultPolicyName];
   const policies = [...getStringArrayField(role, 'token_policies'), ...added];
   const token = { policies, entityId, namespace: encodeNamespaceId(scope.id) };
-  return { rolePath, role, entityId, acl: resolvePermissions(host, token, scope)?.acl };
+  return { rolePath, role, entityId, acl: resolvePermissions(runtime, token, scope)?.acl };
 }
 
 export async function checkLogin(context: ServiceContext, login: ServiceLogin): Promise<readonly ServiceCheckStep[]> {
@@ -49,17 +49,17 @@ export async function checkLogin(context: ServiceContext, login: ServiceLogin): 
 }
 
 async function diagnoseLogin(context: ServiceContext, { role, entityId, acl }: ServiceLogin): Promise<Finding> {
-  const { host, scope, service } = context;
+  const { runtime, scope, service } = context;
   const isOnHosts = 'hosts' in service.definition.runs_on;
   const mountProblem = isOnHosts ? await checkSpiffeLoginMount(context) : undefined;
   if (mountProblem !== undefined) return mountProblem;
   if (role === undefined) return fail('the login role does not exist', restoreDerived);
-  if ((entityId !== '' && isEntityContained(host, scope, entityId)) || (isOnHosts && isIdContained(context)))
+  if ((entityId !== '' && isEntityContained(runtime, scope, entityId)) || (isOnHosts && isIdContained(context)))
     return fail('the service is contained', askSecurity);
   // The subject of a pod or job is not known before its login, so the access inventory supplies the latest one.
   const subjectId = isOnHosts ? undefined : (await listCallers(context)).items[0]?.linkedEntities.at(-1)?.entityId;
-  const subject = readEntity(host.state(scope.mounts.identity), subjectId ?? '');
-  if (subject !== undefined && (subject.isDisabled || isEntityContained(host, scope, subject.id)))
+  const subject = readEntity(runtime.state(scope.mounts.identity), subjectId ?? '');
+  if (subject !== undefined && (subject.isDisabled || isEntityContained(runtime, scope, subject.id)))
     return fail(`the entity ${subject.id} of its job or service account is disabled or contained`, askSecurity);
   if (acl === undefined)
     return fail("the service's entity is disabled", `an operator must enable identity/entity/id/${entityId}`);
@@ -88,9 +88,9 @@ async function checkSpiffeLoginMount(context: ServiceContext): Promise<Finding |
   return (await findBundle(call, config)) === undefined ? refuse('has no trust bundle') : undefined;
 }
 
-function isIdContained({ host, scope, service: { delivery } }: ServiceContext): boolean {
+function isIdContained({ runtime, scope, service: { delivery } }: ServiceContext): boolean {
   const principal = derivePrincipal(scope.id, 'login', delivery.spiffe?.id ?? '');
-  return readBlocks(host.state(clusterMounts.token), principal).some(({ releasedMs }) => releasedMs === 0);
+  return readBlocks(runtime.state(clusterMounts.token), principal).some(({ releasedMs }) => releasedMs === 0);
 }
 
 /** Has no step if the namespace had no SPIFFE mount when the service was written. */

@@ -18,7 +18,7 @@ import { getServiceRoleName } from '@lockstep/service/names';
 import type { CertificateNeed, Need } from '@lockstep/service/needs';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
-import type { Visibility } from '../../access/reports/visibility.ts';
+import type { Visibility } from '../../inventory/reports/visibility.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
@@ -109,13 +109,13 @@ function readSecretData(call: Call, path: string): JsonObject | 'missing' | 'del
 const quoteAll = (names: readonly string[]): string => names.map((name) => JSON.stringify(name)).join(', ');
 const getRoleName = ({ path }: Need): string => path.slice(path.lastIndexOf('/') + 1);
 
-async function checkDynamicRole({ host }: ServiceContext, call: Call, need: ReadNeed): Promise<Finding> {
+async function checkDynamicRole({ runtime }: ServiceContext, call: Call, need: ReadNeed): Promise<Finding> {
   const role = findRole(call.state, getRoleName(need));
   if (role === undefined)
     return fail('the role does not exist', `an operator must create ${need.mount}roles/${getRoleName(need)}`);
   const fieldProblem = checkCredentialFields(need, role.credentialType);
   if (fieldProblem !== undefined) return fieldProblem;
-  if (!areRequestedCallsAllowed(host))
+  if (!areRequestedCallsAllowed(runtime))
     return fail(createExternalCallsPausedError().message, 'an operator must run lockstep lease resume');
   await requireWorkingConnection(call, role);
   return pass(
@@ -158,8 +158,8 @@ async function checkCertificates({ service }: ServiceContext, call: Call, need: 
   );
 }
 
-function checkOtherPath({ host, scope }: ServiceContext, { apiPath }: Need): Finding {
-  const mount = resolveMount(host, scope, 'read', apiPath);
+function checkOtherPath({ runtime, scope }: ServiceContext, { apiPath }: Need): Finding {
+  const mount = resolveMount(runtime, scope, 'read', apiPath);
   return mount?.routes.find('read', mount.relativePath).kind === 'found'
     ? warn('the path was not read, because that could create a credential', `lockstep read ${apiPath}`)
     : fail('the mount cannot read this path', 'change the definition');

@@ -6,7 +6,7 @@ import type { Need } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import { readServiceRecord } from '../../../apply/services/records.ts';
-import { Visibility } from '../../access/reports/visibility.ts';
+import { Visibility } from '../../inventory/reports/visibility.ts';
 import { type Drift, findDrift } from '../drift.ts';
 import { isWithinOwnerRecord, listOwnerRecords } from '../../../request/owner-records.ts';
 import { checkIdentity, checkLogin, resolveLogin, type ServiceLogin } from './check-login.ts';
@@ -40,12 +40,12 @@ export async function checkService(
   kinds: ReadonlySet<Kind>,
   denials: MemberDenials,
 ): Promise<ServiceCheck> {
-  const { host, call, service } = context;
+  const { runtime, call, service } = context;
   const wants = (...wanted: readonly Kind[]): boolean => wanted.some((kind) => kinds.has(kind));
-  const drift = wants('owner', 'derived', 'certificate') ? await findDrift(host, call, service) : [];
+  const drift = wants('owner', 'derived', 'certificate') ? await findDrift(runtime, call, service) : [];
   const hosts = wants('place') ? await listGroupHosts(context) : undefined;
   const login = await resolveLogin(context);
-  const unconfirmed = checkAuthors(host, call, service);
+  const unconfirmed = checkAuthors(runtime, call, service);
   const found = [
     ...(unconfirmed === undefined
       ? []
@@ -67,11 +67,13 @@ export async function checkService(
 }
 
 /** The service keeps a need that its owner has lost, so that is only a warning. */
-function checkOwner({ host, scope, service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
+function checkOwner({ runtime, scope, service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
   const nextStep = 'an operator must give the owner that access again, or the definition must change';
   const lost = drift.filter(({ kind }) => kind === 'owner').map(({ message }) => warn(message, nextStep));
-  const records = listOwnerRecords(host, scope, service.definition.owner).map(({ name }) => getOwnerRecordPath(name));
-  if (records.length > 0 && !isWithinOwnerRecord(host, scope, service))
+  const records = listOwnerRecords(runtime, scope, service.definition.owner).map(({ name }) =>
+    getOwnerRecordPath(name),
+  );
+  if (records.length > 0 && !isWithinOwnerRecord(runtime, scope, service))
     lost.unshift(
       fail(
         `the service runs outside the places of ${records.join(' and ')}`,
@@ -98,8 +100,8 @@ async function checkNeeds(
   { acl }: ServiceLogin,
   kinds: ReadonlySet<Kind>,
 ): Promise<readonly ServiceCheckStep[]> {
-  const { host, call, service, needs } = context;
-  const visibility = new Visibility(host, call, `sys/services/${service.name}/check`);
+  const { runtime, call, service, needs } = context;
+  const visibility = new Visibility(runtime, call, `sys/services/${service.name}/check`);
   const check = (need: Need): Promise<ServiceCheckStep> => checkNeed({ ...context, acl, visibility }, need);
   const wanted = needs.filter((need): need is Need => !(need instanceof ServiceError) && kinds.has(getStepKind(need)));
   const { external = [], local = [] } = Object.groupBy(wanted, ({ kind }) =>
@@ -136,11 +138,11 @@ function withRoleDrift(step: ServiceCheckStep, drift: readonly Drift[]): Service
 }
 
 /** A missing peer does not stop the delivery. The step reveals that another team's service exists, and nothing else. */
-function checkPeers({ host, scope, service }: ServiceContext): readonly ServiceCheckStep[] {
+function checkPeers({ runtime, scope, service }: ServiceContext): readonly ServiceCheckStep[] {
   return (service.definition.peers ?? []).map((peer) => ({
     kind: 'peer',
     subject: peer,
-    ...(readServiceRecord(host.state(scope.mounts.service), peer) === undefined
+    ...(readServiceRecord(runtime.state(scope.mounts.service), peer) === undefined
       ? warn(
           'there is no such service, so whoever declares it can call this one',
           'declare it, or remove it from peers',

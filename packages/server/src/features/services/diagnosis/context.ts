@@ -6,7 +6,7 @@ import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { type Need, resolveNeeds } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import type { ServiceError } from '@lockstep/service/service-error';
-import type { Host } from '../../../request/host.ts';
+import type { Runtime } from '../../../request/runtime.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { createMountFinder } from '../environment.ts';
@@ -16,7 +16,7 @@ import { fail, type Finding, restoreDerived } from './step.ts';
 
 /** The inputs of a check or a status. */
 export interface ServiceContext {
-  readonly host: Host;
+  readonly runtime: Runtime;
   readonly call: Call;
   readonly scope: Scope;
   readonly service: StoredService;
@@ -27,32 +27,32 @@ export interface ServiceContext {
 }
 
 /** @throws {LockstepError} `not-found` if there is no such service. */
-export function createServiceContext(host: Host, call: Call, name: string): ServiceContext {
+export function createServiceContext(runtime: Runtime, call: Call, name: string): ServiceContext {
   const scope = getCallScope(call);
-  const service = requireService(host, scope, name);
-  const needs = resolveNeeds(parseDefinition(name, service.definition), createMountFinder(host, scope));
-  return { host, call, scope, service, needs, readRole: (path) => new NestedRequests(host, call).read(path) };
+  const service = requireService(runtime, scope, name);
+  const needs = resolveNeeds(parseDefinition(name, service.definition), createMountFinder(runtime, scope));
+  return { runtime, call, scope, service, needs, readRole: (path) => new NestedRequests(runtime, call).read(path) };
 }
 
 /** Returns an internal call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
 export function openMount(
-  { host, call, scope }: ServiceContext,
+  { runtime, call, scope }: ServiceContext,
   path: string,
   kinds?: readonly string[],
 ): Call | undefined {
-  const mount = findMountByPath(host.state(scope.mounts.system), path);
+  const mount = findMountByPath(runtime.state(scope.mounts.system), path);
   if (mount?.view.path !== path || kinds?.includes(mount.kind) === false) return undefined;
-  return host.createInternalCall(mount.view, call.now, call.signal);
+  return runtime.createInternalCall(mount.view, call.now, call.signal);
 }
 
 /** Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed. */
 export function findDenial(
-  { host, scope }: ServiceContext,
+  { runtime, scope }: ServiceContext,
   acl: Acl | undefined,
   path: string,
   capability: Capability,
 ): Finding | undefined {
-  if (acl === undefined || getEffectiveCapabilities(acl, canonicalizePath(host, scope, path)).includes(capability))
+  if (acl === undefined || getEffectiveCapabilities(acl, canonicalizePath(runtime, scope, path)).includes(capability))
     return undefined;
   return fail(
     `the service's token may not ${capability} ${path}`,

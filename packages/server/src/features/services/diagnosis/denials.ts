@@ -7,12 +7,12 @@ import type { Consensus } from '@lockstep/core/port';
 import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/places';
 import { memberDiagnosticsTimeoutMs } from '../../../limits.ts';
-import type { Host } from '../../../request/host.ts';
+import type { Runtime } from '../../../request/runtime.ts';
 import { resolveKvPath } from '../../../request/kv-path.ts';
 import { getTenantId } from '../../../request/scope.ts';
 import { isRepetition, missingSecretReason, type ServiceDenialHistory } from '../../../request/service-denials.ts';
-import { formatTime } from '../../access/reports/context.ts';
-import type { MemberQueries } from '../../cluster/member-queries.ts';
+import { formatTime } from '../../inventory/reports/context.ts';
+import type { MemberQueries } from '../../../background/member-queries.ts';
 import type { ServiceContext } from './context.ts';
 import type { GroupHost } from './instances.ts';
 import { recentDenialPeriodMs, reportedDenialsMax } from './limits.ts';
@@ -28,7 +28,7 @@ export interface DenialQueryOptions {
 
 /** Serves this node's denials to the other members, and returns the function that asks all members. */
 export function defineDenialQuery(
-  host: Pick<Host, 'serviceDenials'>,
+  runtime: Pick<Runtime, 'serviceDenials'>,
   { memberQueries, consensus }: DenialQueryOptions,
 ): (call: Call, service: string) => Promise<MemberDenials> {
   const query = memberQueries.define(consensus, {
@@ -37,7 +37,7 @@ export function defineDenialQuery(
     timeoutMs: memberDiagnosticsTimeoutMs,
     handle: (request: { readonly namespace: NamespaceId; readonly service: string; readonly nowMs: number }) => ({
       kind: 'denials' as const,
-      ...host.serviceDenials.read(request.namespace, request.service, request.nowMs),
+      ...runtime.serviceDenials.read(request.namespace, request.service, request.nowMs),
     }),
   });
   return async ({ namespace, now, signal }, service) => {
@@ -60,7 +60,7 @@ export function checkDenials(context: ServiceContext, members: MemberDenials): r
 
 /** Merges the members' denials, newest first, and adds to `notes` if some may be missing. */
 export function formatDenials(
-  { host, scope, service }: ServiceContext,
+  { runtime, scope, service }: ServiceContext,
   members: MemberDenials,
   hosts: readonly GroupHost[],
   notes: Set<string>,
@@ -85,7 +85,7 @@ export function formatDenials(
     notes.add(`Denials before ${formatTime(incompleteUntilMs)} may be missing; the audit log has all of them.`);
   return distinct.slice(0, reportedDenialsMax).map(({ atMs, operation, path, hostId, user, reason }) => {
     const hostName = hosts.find(({ entity_id: id }) => id !== '' && id === hostId)?.name ?? '';
-    const { shortPath, apiPath } = resolveKvPath(host, scope, path);
+    const { shortPath, apiPath } = resolveKvPath(runtime, scope, path);
     const instance = 'hosts' in place && operation !== 'login' ? hostName : user;
     return { time: formatTime(atMs), operation, path: apiPath === path ? shortPath : path, instance, reason };
   });

@@ -1,8 +1,8 @@
 // Finds where a service runs: in the reports of its group's hosts, and in the access inventory.
 import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
 import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
-import type { UseCaller } from '../../../apply/uses/facts.generated.ts';
-import { iterateUsesOfPath } from '../../access/uses/read-uses.ts';
+import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
+import { iterateUsesOfPath } from '../../inventory/uses/read-uses.ts';
 import { scanGroupHosts } from '../../hosts/read-hosts.ts';
 import type { ServiceContext } from './context.ts';
 import { scannedHostsMax, scannedUsesMax } from './limits.ts';
@@ -21,10 +21,10 @@ export interface BoundedList<T> {
 }
 
 /** Lists the hosts of the service's group. A service that does not run on hosts has none. */
-export async function listGroupHosts({ host, call, service }: ServiceContext): Promise<BoundedList<GroupHost>> {
+export async function listGroupHosts({ runtime, call, service }: ServiceContext): Promise<BoundedList<GroupHost>> {
   const place = service.definition.runs_on;
   const items: GroupHost[] = [];
-  for await (const { services, ...one } of 'hosts' in place ? scanGroupHosts(host, call, place.hosts) : []) {
+  for await (const { services, ...one } of 'hosts' in place ? scanGroupHosts(runtime, call, place.hosts) : []) {
     if (items.length === scannedHostsMax) return { items, isComplete: false };
     const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
     items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
@@ -40,7 +40,7 @@ export async function listCallers(
   context: ServiceContext,
   paths: readonly string[] = [],
 ): Promise<BoundedList<UseCaller>> {
-  const { host, scope, service } = context;
+  const { runtime, scope, service } = context;
   const found = new Map<string, { readonly caller: UseCaller; readonly lastMs: number }>();
   const finish = (isComplete: boolean): BoundedList<UseCaller> => ({
     items: [...found.values()].sort((a, b) => b.lastMs - a.lastMs).map(({ caller }) => caller),
@@ -48,7 +48,7 @@ export async function listCallers(
   });
   let count = 0;
   for (const path of [getServicePath(service.name), ...paths])
-    for await (const { caller, lastMs } of iterateUsesOfPath(host, scope, path)) {
+    for await (const { caller, lastMs } of iterateUsesOfPath(runtime, scope, path)) {
       if (++count > scannedUsesMax) return finish(false);
       const isOwn = caller.loginMount === service.loginMount && caller.role === getServiceRoleName(service.name);
       if (isOwn && lastMs > (found.get(caller.id)?.lastMs ?? 0)) found.set(caller.id, { caller, lastMs });

@@ -2,10 +2,10 @@
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
-import type { Host } from '../../../request/host.ts';
+import type { Runtime } from '../../../request/runtime.ts';
 import { getTenantId } from '../../../request/scope.ts';
-import type { FlushMembers } from '../../access/uses/evidence.ts';
-import { TenantQueryQueues } from '../../cluster/query-queue.ts';
+import type { FlushMembers } from '../../inventory/uses/evidence.ts';
+import { TenantQueryQueues } from '../../../background/query-queue.ts';
 import { checkService, stepKinds } from './check.ts';
 import { createServiceContext } from './context.ts';
 import { defineDenialQuery, type DenialQueryOptions } from './denials.ts';
@@ -17,10 +17,10 @@ const kinds = listField({ description: `Run only these steps: ${stepKinds.join('
 
 /** Returns `check` and `status`. They record nothing, so their reads are not tracked. */
 export function createServiceDiagnosisRoutes(
-  host: Host,
+  runtime: Runtime,
   options: DenialQueryOptions & { readonly flushMembers: FlushMembers },
 ): readonly Route<never>[] {
-  const queryDenials = defineDenialQuery(host, options);
+  const queryDenials = defineDenialQuery(runtime, options);
   const statusQueues = new TenantQueryQueues();
   return [
     route({
@@ -30,11 +30,11 @@ export function createServiceDiagnosisRoutes(
       summary: 'Test all that a service needs, without creating a credential',
       fields: { name, kinds },
       handle: (call, fields) =>
-        host.withoutTracking(async () => {
+        runtime.withoutTracking(async () => {
           const wanted = new Set(stepKinds.filter((kind) => fields.kinds.length === 0 || fields.kinds.includes(kind)));
           if (wanted.size < new Set(fields.kinds).size)
             throw fieldError('kinds', `must have only ${stepKinds.join(', ')}`);
-          const context = createServiceContext(host, call, fields.name);
+          const context = createServiceContext(runtime, call, fields.name);
           const denials = wanted.has('denial') ? await queryDenials(call, fields.name) : [];
           return { reply: { data: await checkService(context, wanted, denials) } };
         }),
@@ -46,8 +46,8 @@ export function createServiceDiagnosisRoutes(
       summary: 'Report where a service runs, what it received, and its recent denials',
       fields: { name },
       handle: (call, fields) =>
-        host.withoutTracking(async () => {
-          const context = createServiceContext(host, call, fields.name);
+        runtime.withoutTracking(async () => {
+          const context = createServiceContext(runtime, call, fields.name);
           const [flush, denials] = await Promise.all([options.flushMembers(), queryDenials(call, fields.name)]);
           const data = await statusQueues.run(getTenantId(call.namespace), () =>
             reportStatus(context, { flush, denials }),

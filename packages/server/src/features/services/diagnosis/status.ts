@@ -9,9 +9,9 @@ import { getServiceRoleName } from '@lockstep/service/names';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { isRevokedWithService } from '../../../request/service-tokens.ts';
-import { formatTime } from '../../access/reports/context.ts';
-import { type MemberFlush, readEvidence } from '../../access/uses/evidence.ts';
-import { iterateUsesOfCaller } from '../../access/uses/read-uses.ts';
+import { formatTime } from '../../inventory/reports/context.ts';
+import { type MemberFlush, readEvidence } from '../../inventory/uses/evidence.ts';
+import { iterateUsesOfCaller } from '../../inventory/uses/read-uses.ts';
 import { checkAuthors } from '../authorship.ts';
 import type { ServiceContext } from './context.ts';
 import { formatDenials, type MemberDenials } from './denials.ts';
@@ -36,9 +36,9 @@ export async function reportStatus(
   context: ServiceContext,
   members: { readonly flush: MemberFlush; readonly denials: MemberDenials },
 ): Promise<ServiceStatus> {
-  const { host, scope, service } = context;
+  const { runtime, scope, service } = context;
   const notes = new Set<string>();
-  const unconfirmed = checkAuthors(host, context.call, service);
+  const unconfirmed = checkAuthors(runtime, context.call, service);
   if (unconfirmed !== undefined)
     notes.add(`A confirmation is needed: ${unconfirmed.message}; ${unconfirmed.next_step}.`);
   const hosts = await listGroupHosts(context);
@@ -53,7 +53,7 @@ export async function reportStatus(
   if (pods.length > 0) notes.add('The pods of a service account share one record of what they received.');
   if (all.length > reportedInstancesMax)
     notes.add(`Only ${reportedInstancesMax} of ${all.length} instances are listed.`);
-  if (readEvidence(host, scope, members.flush).gaps.some(({ toMs }) => toMs > context.call.now - notedGapPeriodMs))
+  if (readEvidence(runtime, scope, members.flush).gaps.some(({ toMs }) => toMs > context.call.now - notedGapPeriodMs))
     notes.add('The access inventory has a gap in the last day, so an instance may have received more than is listed.');
   const denials = formatDenials(context, members.denials, hosts.items, notes);
   const instances = all.slice(0, reportedInstancesMax);
@@ -62,7 +62,7 @@ export async function reportStatus(
 
 /** Returns the activities by the entity of the host, or by the empty string for pods and jobs. */
 async function readActivities(context: ServiceContext, notes: Set<string>): Promise<ReadonlyMap<string, Activity>> {
-  const { host, scope, service, needs } = context;
+  const { runtime, scope, service, needs } = context;
   const declaredPaths = new Map(
     needs.flatMap((need) => {
       if (need instanceof ServiceError) return [];
@@ -80,7 +80,7 @@ async function readActivities(context: ServiceContext, notes: Set<string>): Prom
     const key = 'hosts' in service.definition.runs_on ? (voucher?.entityId ?? '') : '';
     const activity = activities.get(key) ?? { lastMs: 0, receivedMs: new Map() };
     activities.set(key, activity);
-    for await (const use of iterateUsesOfCaller(host, caller)) {
+    for await (const use of iterateUsesOfCaller(runtime, caller)) {
       count++;
       activity.lastMs = Math.max(activity.lastMs, use.lastMs);
       const isReceived = use.scope.id === scope.id && !use.isMissing && use.capability !== 'subscribe';
@@ -129,10 +129,10 @@ function formatInstance(kind: ServiceInstance['kind'], name: string, activity: P
 
 /** Counts the live tokens of the service's role and their leases, and lists the pods that hold those tokens. */
 async function countCredentials(
-  { host, call, scope, service }: ServiceContext,
+  { runtime, call, scope, service }: ServiceContext,
   notes: Set<string>,
 ): Promise<ServiceStatus['credentials'] & { readonly pods: readonly ServiceInstance[] }> {
-  const [state, prefix] = [host.state(clusterMounts.token), tokensByAuthMountPrefix(service.loginMount)];
+  const [state, prefix] = [runtime.state(clusterMounts.token), tokensByAuthMountPrefix(service.loginMount)];
   const podLoginsMs = new Map<string, number>();
   const counts = { tokens: 0, leases: 0 };
   let scanned = 0;
@@ -143,10 +143,10 @@ async function countCredentials(
     }
     const token = readTokenRecord(state, key.slice(prefix.length));
     const isOwn = token !== undefined && getTokenRole(token) === getServiceRoleName(service.name);
-    if (!isOwn || keepIfAlive(state, token, call.now) === undefined || isRevokedWithService(host, token)) continue;
+    if (!isOwn || keepIfAlive(state, token, call.now) === undefined || isRevokedWithService(runtime, token)) continue;
     counts.tokens++;
     const range = { prefix: tokenLeasesPrefix(token.id), limit: leasesPerTokenCountedMax };
-    const { length } = await host.state(scope.mounts.lease).keys(range);
+    const { length } = await runtime.state(scope.mounts.lease).keys(range);
     counts.leases += length;
     if (length === range.limit) notes.add('A token has too many leases to count, so the service may hold more.');
     const pod = getTokenMetadata(token)['pod_name'];

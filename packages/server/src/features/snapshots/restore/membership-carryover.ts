@@ -9,13 +9,13 @@ import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engi
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter } from '../../../request/host-interfaces.ts';
+import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
 import { restoreRetryMs } from './limits.ts';
 
 export interface MembershipPreserverOptions {
   readonly dataDirectory: string;
-  readonly host: LogWriter;
+  readonly runtime: LogWriter;
   readonly isSealed: () => boolean;
   readonly listMembers: () => readonly NodeId[];
   /** Returns the cluster CA if it is still on this node's disk and not yet in the state. */
@@ -56,7 +56,7 @@ export class MembershipPreserver {
   constructor(options: MembershipPreserverOptions) {
     this.#options = options;
     this.#file = join(options.dataDirectory, 'membership-carryover');
-    if (existsSync(this.#file)) this.#saved = { facts: this.#readFile(), restoredIndex: options.host.restoredIndex };
+    if (existsSync(this.#file)) this.#saved = { facts: this.#readFile(), restoredIndex: options.runtime.restoredIndex };
     this.#attempt = this.#tryFinish();
   }
 
@@ -67,7 +67,7 @@ export class MembershipPreserver {
     try {
       // Keep any membership data that an earlier restore has not written back yet. It is more accurate than the state
       // that this earlier restore left behind.
-      this.#saved ??= { facts: this.#readState(), restoredIndex: this.#options.host.restoredIndex };
+      this.#saved ??= { facts: this.#readState(), restoredIndex: this.#options.runtime.restoredIndex };
       if (isForced && !existsSync(this.#file)) await this.#writeFile(this.#saved);
       return await restore();
     } finally {
@@ -82,8 +82,8 @@ export class MembershipPreserver {
   }
 
   #readState(): readonly CarriedFact[] {
-    const { host, listMembers, readBootstrapCa } = this.#options;
-    const state = host.state(clusterMounts.system);
+    const { runtime, listMembers, readBootstrapCa } = this.#options;
+    const state = runtime.state(clusterMounts.system);
     const roles = listMembers().flatMap((node): CarriedFact[] => {
       const role = readDesiredMemberRole(state, node);
       return role === undefined ? [] : [{ type: 'memberIntentSet', node, isVoter: role.isVoter, isRemoved: false }];
@@ -110,7 +110,7 @@ export class MembershipPreserver {
   }
 
   #buildChanges(facts: readonly CarriedFact[]): Parameters<LogWriter['recordFacts']>[0] {
-    const { factVersion } = this.#options.host;
+    const { factVersion } = this.#options.runtime;
     return {
       facts: facts.map((fact) => ({ mount: clusterMounts.system, factVersion, fact: systemFacts.encode(fact) })),
       expects: [],
@@ -132,12 +132,12 @@ export class MembershipPreserver {
   }
 
   async #finish(saved: SavedRecords): Promise<void> {
-    const { host } = this.#options;
+    const { runtime } = this.#options;
     const deadline = performance.now() + requestDeadlineMs;
-    await host.confirmRead(deadline);
+    await runtime.confirmRead(deadline);
     const facts =
-      saved.restoredIndex === host.restoredIndex ? [] : saved.facts.filter((fact) => !this.#isSuperseded(fact));
-    if (facts.length > 0) await host.recordFacts(this.#buildChanges(facts), deadline);
+      saved.restoredIndex === runtime.restoredIndex ? [] : saved.facts.filter((fact) => !this.#isSuperseded(fact));
+    if (facts.length > 0) await runtime.recordFacts(this.#buildChanges(facts), deadline);
     await rm(this.#file, { force: true });
     this.#saved = undefined;
   }
@@ -147,8 +147,8 @@ export class MembershipPreserver {
    * operator promoted a member.
    */
   #isSuperseded(fact: CarriedFact): boolean {
-    const { host } = this.#options;
+    const { runtime } = this.#options;
     const key = fact.type === 'memberIntentSet' ? desiredMemberRoleStorageKey(fact.node) : clusterCaStorageKey;
-    return host.state(clusterMounts.system).version(key) > host.rollback.version;
+    return runtime.state(clusterMounts.system).version(key) > runtime.rollback.version;
   }
 }

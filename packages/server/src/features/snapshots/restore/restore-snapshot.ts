@@ -27,7 +27,7 @@ import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
 import {
-  type CarryoverHost,
+  type CarryoverRuntime,
   saveContainments,
   saveItems,
   writeContainmentsBack,
@@ -37,7 +37,7 @@ import {
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
   readonly state: StateDb;
-  readonly host: CarryoverHost;
+  readonly runtime: CarryoverRuntime;
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
@@ -319,16 +319,16 @@ export class SnapshotRestorer {
     readonly needsShares: boolean;
     readonly request: RestoreRequest;
   }): Promise<LogIndex> {
-    const { host, consensus } = this.#deps;
+    const { runtime, consensus } = this.#deps;
     const { id, saved, seal, needsShares } = options;
-    const items = await saveItems(host);
+    const items = await saveItems(runtime);
     const time = await this.#chooseTime(saved, options.request);
     // A containment that entered the log after these are saved, and before the restore, would be acknowledged and lost.
     using held = new DisposableStack();
     held.use(consensus.holdTransactions());
     const { lastIndex, term } = consensus.status().raft;
     await this.#waitUntilApplied(lastIndex);
-    const { containments, carried } = await saveContainments(host);
+    const { containments, carried } = await saveContainments(runtime);
     this.#requireReady();
     if (consensus.status().raft.term !== term)
       throw new LockstepError('no-leader', 'the leader has changed; nothing was restored, try again');
@@ -339,8 +339,8 @@ export class SnapshotRestorer {
     const index = await proposed;
     if (needsShares || carried === undefined) return index;
     // If this fails, the leader's scanner writes the containments back without their names and items.
-    await writeContainmentsBack(host, containments)
-      .then(() => writeItemsBack(host, items))
+    await writeContainmentsBack(runtime, containments)
+      .then(() => writeItemsBack(runtime, items))
       .catch((error: unknown) => {
         if (!(error instanceof LockstepError)) throw error;
       });

@@ -5,7 +5,7 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { AclRequestPath, EquivalentPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
-import type { MountRouter } from '../../host-interfaces.ts';
+import type { MountRouter } from '../../runtime-interfaces.ts';
 import { findNodeRoute } from '../../node-route.ts';
 import { resolveMount } from '../../resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../../../limits.ts';
@@ -94,8 +94,8 @@ function fillPattern(mountPath: string, pattern: string, values: PathParameters)
 }
 
 /** Returns the target of a request to a node-local route. */
-export function canonicalizeNodeRequestTarget(host: MountRouter, request: Requested): CanonicalRequestTarget {
-  const found = findNodeRoute(host.features.nodeRoutes, request);
+export function canonicalizeNodeRequestTarget(runtime: MountRouter, request: Requested): CanonicalRequestTarget {
+  const found = findNodeRoute(runtime.features.nodeRoutes, request);
   return found.kind === 'found'
     ? canonicalizeRequestTarget(request, 'sys/', found.match)
     : getUnnormalizedRequestTarget(request);
@@ -107,15 +107,15 @@ export function getUnnormalizedRequestTarget(request: Requested): CanonicalReque
 }
 
 /** Normalizes a path for a capability query or a policy explanation. A trailing slash means a list request. */
-export function canonicalizePath(host: MountRouter, scope: Scope, path: string): AclRequestPath {
+export function canonicalizePath(runtime: MountRouter, scope: Scope, path: string): AclRequestPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];
   const bare = path.replace(/\/$/, '');
-  const mount = resolveMount(host, scope, operations[0], bare);
+  const mount = resolveMount(runtime, scope, operations[0], bare);
   if (mount === undefined) return { path };
   for (const operation of operations) {
-    const local = findNodeRoute(host.features.nodeRoutes, { operation, path: bare });
+    const local = findNodeRoute(runtime.features.nodeRoutes, { operation, path: bare });
     const found = local.kind === 'found' ? local : mount.routes.find(operation, mount.relativePath);
     if (found.kind === 'found')
       return canonicalizeRequestTarget({ operation, path: bare }, mount.view.path, found.match);

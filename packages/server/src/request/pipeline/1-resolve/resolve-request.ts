@@ -11,7 +11,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../api-request.ts';
 import { findAnyToken, findValidToken } from '../../authenticate.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
-import type { Authorizer, MountRouter, TokenVerifier } from '../../host-interfaces.ts';
+import type { Authorizer, MountRouter, TokenVerifier } from '../../runtime-interfaces.ts';
 import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
 import { resolveMount } from '../../resolve-mount.ts';
 import { resolveRequestScope } from './resolve-scope.ts';
@@ -30,24 +30,24 @@ import type { TransactionExpectation } from '../../../apply/transaction.ts';
  * @throws {LockstepError} `not-found` if the namespace header names no namespace.
  */
 export function resolveRequest(
-  host: Authorizer,
+  runtime: Authorizer,
   received: ApiRequest,
   now: TimeMs,
 ): { readonly request: ScopedRequest; readonly resolution: Resolution } {
-  const request = resolveRequestScope(host, received);
-  const resolution = resolveRoute(host, request);
-  const owner = resolution.kind === 'route' ? findOwnerScope(host, request, resolution, now) : undefined;
+  const request = resolveRequestScope(runtime, received);
+  const resolution = resolveRoute(runtime, request);
+  const owner = resolution.kind === 'route' ? findOwnerScope(runtime, request, resolution, now) : undefined;
   if (owner === undefined) return { request, resolution };
   const moved = { ...request, scope: owner };
-  return { request: moved, resolution: resolveRoute(host, moved) };
+  return { request: moved, resolution: resolveRoute(runtime, moved) };
 }
 
 /** Resolves a request within its namespace. A retry calls it again, because the mount table may have changed. */
-export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolution {
+export function resolveRoute(runtime: MountRouter, request: ScopedRequest): Resolution {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
-  const { restoredIndex } = host;
+  const { restoredIndex } = runtime;
   const { scope, operation } = request;
-  const mount = resolveMount(host, scope, operation, request.path);
+  const mount = resolveMount(runtime, scope, operation, request.path);
   if (mount === undefined) return { kind: 'no-mount' };
   const found = mount.routes.find(operation, mount.relativePath);
   if (found.kind !== 'found') return { kind: found.kind === 'none' ? 'no-path' : 'no-operation', mount };
@@ -61,15 +61,19 @@ export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolut
     target,
     parse: () => (parsed ??= tryParseFields(request, target)),
     restoredIndex,
-    mountsUnchanged: expectSameMount(host, scope, mount.view.path),
+    mountsUnchanged: expectSameMount(runtime, scope, mount.view.path),
   };
 }
 
 /** A built-in mount has no entry in the table, so its requests depend on all of them. */
-function expectSameMount(host: MountRouter, { mounts }: ScopedRequest['scope'], path: string): TransactionExpectation {
-  const state = getRoutingState(host, mounts);
+function expectSameMount(
+  runtime: MountRouter,
+  { mounts }: ScopedRequest['scope'],
+  path: string,
+): TransactionExpectation {
+  const state = getRoutingState(runtime, mounts);
   if (readMountTable(state).byPath.has(path))
-    return { ...expectMountUnchanged({ state, factVersion: host.factVersion }, path), mount: mounts.system };
+    return { ...expectMountUnchanged({ state, factVersion: runtime.factVersion }, path), mount: mounts.system };
   return { kind: 'unchanged', mount: mounts.system, key: mountsKey, version: state.version(mountsKey) };
 }
 
@@ -84,23 +88,23 @@ function tryParseFields({ data, readExactData }: ApiRequest, target: CanonicalRe
 
 /** Ignores a namespace that the caller's token cannot reach. The token or lease then looks unknown. */
 function findOwnerScope(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   request: ScopedRequest,
   resolved: ResolvedRoute,
   now: TimeMs,
 ): Scope | undefined {
   const { token } = request;
   if (token === undefined || resolved.route.findSubject === undefined) return undefined;
-  if (host.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return undefined;
-  const namespace = findOwnerNamespace(host, token, resolved, now);
-  const owner = namespace === undefined || namespace === request.scope.id ? undefined : findScope(host, namespace);
+  if (runtime.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return undefined;
+  const namespace = findOwnerNamespace(runtime, token, resolved, now);
+  const owner = namespace === undefined || namespace === request.scope.id ? undefined : findScope(runtime, namespace);
   if (owner === undefined) return undefined;
-  const caller = findValidToken(host, token, now);
+  const caller = findValidToken(runtime, token, now);
   return caller !== undefined && isWithin(owner, getTokenNamespace(caller)) ? owner : undefined;
 }
 
 function findOwnerNamespace(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   callerToken: Secret,
   { route, parse }: ResolvedRoute,
   now: TimeMs,
@@ -110,7 +114,7 @@ function findOwnerNamespace(
   if (subject === undefined) return undefined;
   if (subject.kind === 'lease') return parseLeaseIdSuffix(subject.id);
   const named = subject.kind === 'token' && subject.value !== '' ? Secret.fromText(subject.value) : callerToken;
-  const token = findAnyToken(host, named, now);
+  const token = findAnyToken(runtime, named, now);
   if (subject.kind === 'wrapping-token' && token?.policies.includes(responseWrappingPolicyName) !== true)
     return undefined;
   // A public wrapping token has its cubbyhole in the root namespace, whichever namespace issued it.

@@ -3,7 +3,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { findChildNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { ApiRequest } from '../../api-request.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { type Scope, type ScopedRequest, getRecordScope, rootScope } from '../../scope.ts';
 
 /** The listener rewrites `PATH?help=1` to this prefix followed by `PATH`, which may start with a namespace. */
@@ -15,11 +15,12 @@ const helpPrefix = 'sys/internal/help/';
  *
  * @throws {LockstepError} `not-found` if the header names no namespace.
  */
-export function resolveRequestScope(host: StateReader, request: ApiRequest): ScopedRequest {
-  const selected = resolveHeader(host, request.namespace);
-  if (host.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return { ...request, scope: selected };
+export function resolveRequestScope(runtime: StateReader, request: ApiRequest): ScopedRequest {
+  const selected = resolveHeader(runtime, request.namespace);
+  if (runtime.state(clusterMounts.namespace).get(namespaceCountKey) === undefined)
+    return { ...request, scope: selected };
   const kept = request.path.startsWith(helpPrefix) ? helpPrefix : '';
-  const { scope, path } = descendByPath(host, selected, request.path.slice(kept.length));
+  const { scope, path } = descendByPath(runtime, selected, request.path.slice(kept.length));
   return {
     ...request,
     ...relocateExpectedMount(request, scope.path.slice(selected.path.length)),
@@ -35,21 +36,21 @@ export function isRootNamespaceHeader(header: string | undefined): boolean {
 
 /** Follows the first segments of `path` for as long as they name child namespaces. Returns the rest of the path. */
 export function descendByPath(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   from: Scope,
   path: string,
 ): { readonly scope: Scope; readonly path: string } {
   const [name = ''] = path.split('/', 1);
-  const child = findChildNamespace(host.state(clusterMounts.namespace), from.id, name);
+  const child = findChildNamespace(runtime.state(clusterMounts.namespace), from.id, name);
   return child === undefined
     ? { scope: from, path }
-    : descendByPath(host, getRecordScope(child), path.slice(name.length + 1));
+    : descendByPath(runtime, getRecordScope(child), path.slice(name.length + 1));
 }
 
-function resolveHeader(host: StateReader, header = ''): Scope {
+function resolveHeader(runtime: StateReader, header = ''): Scope {
   if (isRootNamespaceHeader(header)) return rootScope;
   const { scope, path } = descendByPath(
-    host,
+    runtime,
     rootScope,
     header
       .split('/')

@@ -5,8 +5,8 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../../api-request.ts';
 import { findValidToken } from '../../authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
-import type { Host } from '../../host.ts';
-import type { StateReader, TokenVerifier } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { StateReader, TokenVerifier } from '../../runtime-interfaces.ts';
 import { rootScope, type MaybeScopedRequest, type ScopedRequest } from '../../scope.ts';
 import type { Resolution, ResolvedRoute } from '../../resolution.ts';
 
@@ -17,29 +17,32 @@ import type { Resolution, ResolvedRoute } from '../../resolution.ts';
  * @param resolution - Omitted for a node-local route.
  */
 export function chargeRateLimitQuota(
-  host: Host,
+  runtime: Runtime,
   request: MaybeScopedRequest,
   nowMs?: number,
   resolution?: Resolution,
 ): void {
   const { scope = rootScope, remoteAddress } = request;
-  if (scope.id === rootNamespace && isLockoutRecovery(host, request, nowMs)) return;
+  if (scope.id === rootNamespace && isLockoutRecovery(runtime, request, nowMs)) return;
   const path = scope.path + request.path;
   const resolved = resolution?.kind === 'route' ? resolution : undefined;
   // A quota on a path also covers the path's other spellings, its aliases and its batch forms.
   const otherPaths = (): readonly string[] => {
-    const { storedPath, equivalentPaths = [] } = resolved?.target ?? canonicalizeNodeRequestTarget(host, request);
+    const { storedPath, equivalentPaths = [] } = resolved?.target ?? canonicalizeNodeRequestTarget(runtime, request);
     return [storedPath, ...equivalentPaths.map((other) => other.path)].map((other) => scope.path + other);
   };
-  const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
-  host.rateLimits.take(host.state(clusterMounts.system), {
+  const role = (): string => (resolved === undefined ? '' : getLoginRole(runtime, resolved));
+  runtime.rateLimits.take(runtime.state(clusterMounts.system), {
     path,
     namespacePath: scope.path,
     otherPaths,
     remoteAddress,
     role,
   });
-  chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });
+  chargeNamespaceRates(runtime, request, scope, {
+    nowMs,
+    isRevocation: resolved?.route.lockExemption === 'revocation',
+  });
 }
 
 /**
@@ -48,7 +51,7 @@ export function chargeRateLimitQuota(
  * selects a role, because {@link chargeRateLimitQuota} has then counted it.
  */
 export function createRoleQuotaCharger(
-  host: Host,
+  runtime: Runtime,
   { scope, path, remoteAddress }: ScopedRequest,
   resolution: Resolution,
 ): (role: string) => Promise<void> {
@@ -57,13 +60,13 @@ export function createRoleQuotaCharger(
     if (isCharged || resolution.kind !== 'route' || resolution.route.findLoginRole === undefined) return;
     isCharged = true;
     const charge = (): void =>
-      host.rateLimits.take(
-        host.state(clusterMounts.system),
+      runtime.rateLimits.take(
+        runtime.state(clusterMounts.system),
         { path: scope.path + path, namespacePath: scope.path, remoteAddress, role: () => role },
-        (quota) => quota.role !== '' && getLoginRole(host, resolution) === '',
+        (quota) => quota.role !== '' && getLoginRole(runtime, resolution) === '',
       );
-    if (host.features.worker === undefined) charge();
-    else await host.features.worker.chargeQuotas(charge);
+    if (runtime.features.worker === undefined) charge();
+    else await runtime.features.worker.chargeQuotas(charge);
   };
 }
 
@@ -71,14 +74,14 @@ export function createRoleQuotaCharger(
  * Returns true if the request is exempt from rate limits, so that an operator can always remove a quota that blocks all
  * requests. This covers `sys/quotas/` with a root token.
  */
-function isLockoutRecovery(host: TokenVerifier, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
+function isLockoutRecovery(runtime: TokenVerifier, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
   if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;
-  return findValidToken(host, token, nowMs)?.policies.includes(rootPolicyName) === true;
+  return findValidToken(runtime, token, nowMs)?.policies.includes(rootPolicyName) === true;
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function getLoginRole(host: Pick<StateReader, 'state'>, { mount, route, parse }: ResolvedRoute): string {
+function getLoginRole(runtime: Pick<StateReader, 'state'>, { mount, route, parse }: ResolvedRoute): string {
   if (route.findLoginRole === undefined) return '';
   const parsed = parse();
-  return route.findLoginRole(host.state(mount.view.id), (parsed.kind === 'ok' ? parsed.values : {}) as never);
+  return route.findLoginRole(runtime.state(mount.view.id), (parsed.kind === 'ok' ? parsed.values : {}) as never);
 }

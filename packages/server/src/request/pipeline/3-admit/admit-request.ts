@@ -12,8 +12,8 @@ import { findNodeRoute } from '../../node-route.ts';
 import { type Principal, authenticateRequest } from '../../authenticate.ts';
 import { requireOwnDerivedRole } from './derived-roles.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
-import type { Host } from '../../host.ts';
-import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { Authorizer, MountRouter, StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import { findUnknownPolicyWarning } from './unknown-policies.ts';
@@ -21,7 +21,7 @@ import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-er
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
 import { isConsoleLogout } from '../../session-cookie.ts';
 import type { Resolution, ResolvedMount, ResolvedRoute } from '../../resolution.ts';
-import type { UseObserver } from '../../uses/use-recorder.ts';
+import type { UseObserver } from '../../inventory/use-recorder.ts';
 import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 
 /**
@@ -29,14 +29,14 @@ import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
  * fields, so a caller learns nothing that its policies do not allow.
  */
 export function admitRequest(
-  host: Host,
+  runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
   times: { readonly now: TimeMs; readonly deadline: number },
 ): AdmittedRequest {
   const reads = new ReadSet();
-  return host.trackReads(reads, () =>
-    admit(host, request, resolution, { now: times.now, deadline: times.deadline, reads }),
+  return runtime.trackReads(reads, () =>
+    admit(runtime, request, resolution, { now: times.now, deadline: times.deadline, reads }),
   );
 }
 
@@ -45,14 +45,14 @@ export function admitRequest(
  * caller who may do one of them gets to ask it.
  */
 export async function admitPluginRequest(
-  host: Host,
+  runtime: Runtime,
   context: RequestContext & { readonly request: ScopedRequest },
   resolution: ResolvedRoute,
 ): Promise<AdmittedRequest> {
   const { request, admitted, deadline } = context;
-  const existsInPlugin = await host.features.plugins.checkRequest(context);
+  const existsInPlugin = await runtime.features.plugins.checkRequest(context);
   if (request.operation !== 'write') return admitted;
-  return admitRequest(host, request, { ...resolution, existsInPlugin }, { now: admitted.call.now, deadline });
+  return admitRequest(runtime, request, { ...resolution, existsInPlugin }, { now: admitted.call.now, deadline });
 }
 
 interface Admission {
@@ -62,36 +62,36 @@ interface Admission {
 }
 
 function admit(
-  host: Host,
+  runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
   { now, deadline, reads }: Admission,
 ): AdmittedRequest {
   const { scope } = request;
-  const authenticated = authenticateCaller(host, request, resolution, now);
+  const authenticated = authenticateCaller(runtime, request, resolution, now);
   const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
-  const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
+  const principal = enforceNamespaceLocks(runtime, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
-  if (resolution.kind !== 'route') return refuseUnroutedRequest(host, request, resolution.kind, { principal, now });
+  if (resolution.kind !== 'route') return refuseUnroutedRequest(runtime, request, resolution.kind, { principal, now });
   const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
   const { isPublic } = route;
   // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
   if (scope.id !== rootNamespace && !mount.isNamespaced && route.isNamespaced !== true) throw createRootOnlyError();
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   const parsed = resolution.parse();
-  const caller = principal === undefined ? undefined : new RequestCaller(host, principal, scope, target);
-  const call = createRequestCall(host, request, { mount, caller, now, deadline });
+  const caller = principal === undefined ? undefined : new RequestCaller(runtime, principal, scope, target);
+  const call = createRequestCall(runtime, request, { mount, caller, now, deadline });
   const anyOf = getRequiredCapabilities(
     resolution,
     call,
     parsed.kind === 'ok' && !isPublic ? parsed.values : undefined,
   );
   if (!isPublic && acl !== undefined)
-    requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
-  requireOwnDerivedRole(host, scope, resolution, caller);
+    requireAllowedByPolicy(runtime, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
+  requireOwnDerivedRole(runtime, scope, resolution, caller);
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
-  dependOnNamespaceNames(host, request, mount);
+  dependOnNamespaceNames(runtime, request, mount);
   const { storedPath } = target;
   const mountExpects = mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [];
   return {
@@ -104,7 +104,7 @@ function admit(
     fields: parsed.values,
     call,
     unknownFields: validateUndeclaredFields(mount.engine.vaultFields ?? [], request, parsed.unknown),
-    policyWarning: findUnknownPolicyWarning(host, acl, { route, fields: parsed.values, scope, storedPath }),
+    policyWarning: findUnknownPolicyWarning(runtime, acl, { route, fields: parsed.values, scope, storedPath }),
     expects: [...reads.take(principal?.expects ?? []), ...mountExpects],
     reads,
     restoredIndex,
@@ -120,13 +120,13 @@ const callerPaths = /^sys\/(?:internal\/ui|console|wrapping)\//;
 
 /** Ignores a token that expires within a clock step if the route needs none. Clients send their old token with a login. */
 function authenticateCaller(
-  host: Authorizer,
+  runtime: Authorizer,
   request: ScopedRequest,
   resolution: Resolution,
   now: TimeMs,
 ): Principal | undefined {
   try {
-    return authenticateRequest(host, request, request.scope, now);
+    return authenticateRequest(runtime, request, request.scope, now);
   } catch (error) {
     const isPublic = resolution.kind === 'route' && resolution.route.isPublic && !callerPaths.test(request.path);
     if (isClockStepError(error) && (isPublic || isConsoleLogout(request))) return undefined;
@@ -135,11 +135,11 @@ function authenticateCaller(
 }
 
 function createRequestCall(
-  host: Host,
+  runtime: Runtime,
   request: ApiRequest,
   { mount, caller, now, deadline }: Pick<AdmittedRequest, 'mount' | 'caller'> & Omit<Admission, 'reads'>,
 ): Call {
-  return host.createCall({
+  return runtime.createCall({
     mount,
     caller,
     // A logout must also revoke a token whose entity is disabled, or that is bound to other addresses.
@@ -155,7 +155,7 @@ function createRequestCall(
 
 /** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */
 function refuseUnroutedRequest(
-  host: Authorizer & UseObserver,
+  runtime: Authorizer & UseObserver,
   request: ScopedRequest,
   lookup: Resolution['kind'],
   { principal, now }: { readonly principal: Principal | undefined; readonly now: TimeMs },
@@ -165,17 +165,21 @@ function refuseUnroutedRequest(
   const { scope, operation, remoteAddress: address } = request;
   const target = getUnnormalizedRequestTarget(request);
   const anyOf = operation === 'write' ? (['create', 'update'] as const) : [operation];
-  requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false, target });
+  requireAllowedByPolicy(runtime, request, { acl, now, anyOf, needsSudo: false, target });
   if (operation === 'read' || operation === 'list')
-    host.uses.record({ token, scope, target, capability: operation, nowMs: now, address, isMissing: true });
-  throw noRouteError(host, request, lookup);
+    runtime.uses.record({ token, scope, target, capability: operation, nowMs: now, address, isMissing: true });
+  throw noRouteError(runtime, request, lookup);
 }
 
 /** Adds to the read set of a request that may change the mount table. */
-function dependOnNamespaceNames(host: StateReader, { scope, operation }: ScopedRequest, { view }: ResolvedMount): void {
+function dependOnNamespaceNames(
+  runtime: StateReader,
+  { scope, operation }: ScopedRequest,
+  { view }: ResolvedMount,
+): void {
   // A new mount must not overlap a namespace that is created concurrently.
   if (operation === 'write' && view.id === scope.mounts.system)
-    host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
+    runtime.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
 }
 
 function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: EngineRoute): void {
@@ -194,11 +198,15 @@ function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: R
 /**
  * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path".
  */
-function noRouteError(host: MountRouter, { operation, path }: ApiRequest, lookup: Resolution['kind']): LockstepError {
+function noRouteError(
+  runtime: MountRouter,
+  { operation, path }: ApiRequest,
+  lookup: Resolution['kind'],
+): LockstepError {
   if (lookup === 'no-mount')
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
   return lookup === 'no-operation' ||
-    findNodeRoute(host.features.nodeRoutes, { operation, path }).kind === 'other-operations'
+    findNodeRoute(runtime.features.nodeRoutes, { operation, path }).kind === 'other-operations'
     ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
     : new LockstepError('not-found', `unsupported path: ${path}`);
 }

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { getHostGroupRoleName, getServicePolicyName, serviceRolePrefix } from '@lockstep/service/names';
 import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import type { ResolvedRoute } from '../../resolution.ts';
 import type { Scope } from '../../scope.ts';
 
@@ -14,7 +14,7 @@ import type { Scope } from '../../scope.ts';
  * @throws {LockstepError} `denied` if the request issues from such a role, without its derived policy or `sudo`.
  */
 export function requireOwnDerivedRole(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   resolution: ResolvedRoute,
   caller: Caller | undefined,
@@ -24,7 +24,7 @@ export function requireOwnDerivedRole(
   const isService = prefix === serviceRolePrefix;
   const policy = isService ? getServicePolicyName(name) : getHostGroupRoleName(name);
   if (caller && ((caller.isFromOtherNamespace !== true && caller.policies.includes(policy)) || caller.hasSudo)) return;
-  const state = ignoreConflicts(host.state(scope.mounts.service), 'a role is derived for as long as it exists');
+  const state = ignoreConflicts(runtime.state(scope.mounts.service), 'a role is derived for as long as it exists');
   const record = isService ? readServiceRecord(state, name) : readHostGroup(state, name);
   if (record?.derived.some(({ mount }) => mount === resolution.mount.view.id) === true)
     throw new LockstepError(

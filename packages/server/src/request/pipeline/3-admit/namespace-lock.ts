@@ -4,7 +4,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Principal } from '../../authenticate.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { type Scope, requireAvailableScope } from '../../scope.ts';
 
 /**
@@ -14,18 +14,18 @@ import { type Scope, requireAvailableScope } from '../../scope.ts';
  * @throws {LockstepError} As {@link requireAvailableScope}.
  */
 export function enforceNamespaceLocks(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   scope: Scope,
   principal: Principal | undefined,
   exemption: LockExemption | undefined,
 ): Principal | undefined {
   if (exemption !== 'revocation' || principal === undefined) {
-    requireAvailableScope(host, scope, { ignoresOwnLock: exemption === 'unlock' });
+    requireAvailableScope(runtime, scope, { ignoresOwnLock: exemption === 'unlock' });
     return principal;
   }
-  requireAvailableScope(host, scope, { ignoresLocksBelow: getTokenNamespace(principal.token) });
+  requireAvailableScope(runtime, scope, { ignoresLocksBelow: getTokenNamespace(principal.token) });
   // An intruder may have written the policies and groups of a locked namespace, so they neither allow nor deny.
-  const state = host.state(clusterMounts.namespace);
+  const state = runtime.state(clusterMounts.namespace);
   const lockedAt = principal.grants.findIndex((grant) => readNamespace(state, grant.scope.id)?.lock !== undefined);
   if (lockedAt < 0) return principal;
   const grants = principal.grants.slice(0, lockedAt);

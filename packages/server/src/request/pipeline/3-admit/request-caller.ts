@@ -15,7 +15,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { Principal } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../scope.ts';
 
 /** The token of a request, and its permissions on the request's path. */
@@ -31,12 +31,12 @@ export class RequestCaller implements Caller {
   readonly hasAccessUnder: Principal['acl']['grantsBelow'];
   /** True once the handler has asked for `hasSudo`, and the caller had it. */
   hasUsedSudo = false;
-  readonly #host: StateReader;
+  readonly #runtime: StateReader;
   readonly #scope: Scope;
   readonly #principal: Principal;
   readonly #target: AclRequestPath;
 
-  constructor(host: StateReader, principal: Principal, scope: Scope, target: AclRequestPath) {
+  constructor(runtime: StateReader, principal: Principal, scope: Scope, target: AclRequestPath) {
     const { token, acl } = principal;
     this.tokenId = token.id;
     this.accessor = token.accessor;
@@ -47,7 +47,7 @@ export class RequestCaller implements Caller {
     this.isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
     this.entityId = token.entityId;
     this.hasAccessUnder = acl.grantsBelow;
-    this.#host = host;
+    this.#runtime = runtime;
     this.#scope = scope;
     this.#principal = principal;
     this.#target = target;
@@ -64,8 +64,8 @@ export class RequestCaller implements Caller {
   }
 
   get provenance(): readonly Link[] {
-    if (this.#host.factVersion < provenanceFactVersion) return [];
-    const tokens = ignoreConflicts(this.#host.state(clusterMounts.token), "a token's links never change");
+    if (this.#runtime.factVersion < provenanceFactVersion) return [];
+    const tokens = ignoreConflicts(this.#runtime.state(clusterMounts.token), "a token's links never change");
     return readTokenLinks(tokens, this.#principal.token);
   }
 
@@ -74,7 +74,7 @@ export class RequestCaller implements Caller {
     if (identity === undefined || this.isFromOtherNamespace) return emptyIdentity;
     const shared = toTemplateIdentity(identity);
     // Only a login's token has a mount. The metadata of any other token is whatever its creator chose.
-    const mount = readMountTable(getRoutingState(this.#host, this.#scope.mounts)).byId.get(token.loginMount);
+    const mount = readMountTable(getRoutingState(this.#runtime, this.#scope.mounts)).byId.get(token.loginMount);
     if (mount === undefined) return shared;
     return { ...shared, login: { mountAccessor: mount.accessor, metadata: toMetadataMap(token.meta) } };
   }

@@ -7,7 +7,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
-import type { Authorizer } from '../../host-interfaces.ts';
+import type { Authorizer } from '../../runtime-interfaces.ts';
 import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { CanonicalRequestTarget } from '../../resolution.ts';
 
@@ -28,17 +28,17 @@ export interface AccessCheck {
  * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
  * explain`.
  */
-export function requireAllowedByPolicy(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
+export function requireAllowedByPolicy(runtime: Authorizer, request: ApiRequest, access: AccessCheck): void {
   let isAllowed = false;
   try {
-    withWorkBudgetSync(() => checkPolicies(host, request, access));
+    withWorkBudgetSync(() => checkPolicies(runtime, request, access));
     isAllowed = true;
   } finally {
-    host.audit.updateCaller(request, { isAllowed, isCreate: access.anyOf.every((name) => name === 'create') });
+    runtime.audit.updateCaller(request, { isAllowed, isCreate: access.anyOf.every((name) => name === 'create') });
   }
 }
 
-function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
+function checkPolicies(runtime: Authorizer, request: ApiRequest, access: AccessCheck): void {
   const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
   const { path } = target;
   const given = getPolicyInput(request, target, access);
@@ -48,7 +48,7 @@ function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessChec
       (needsSudo && !check.acl.allowsSudo(check.path)),
   );
   const deny = (broken = '', equivalentPath = ''): never => {
-    const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
+    const id = runtime.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
     throw new LockstepError('denied', 'permission denied', {
       subcode: 'policy',
       hint: `to see why: lockstep policy explain ${id}`,

@@ -4,14 +4,14 @@ import type { Acl } from '@lockstep/policy/acl';
 import { listEquivalentPathRules } from '@lockstep/policy/policy-path';
 import { unknownPoliciesPerWarningMax } from '../../../limits.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
-import type { TokenVerifier } from '../../host-interfaces.ts';
+import type { TokenVerifier } from '../../runtime-interfaces.ts';
 
 /**
  * Returns a warning if a write names policies that do not exist. It omits a policy that the caller may neither list nor
  * read.
  */
 export function findUnknownPolicyWarning(
-  host: TokenVerifier,
+  runtime: TokenVerifier,
   acl: Acl | undefined,
   { route, fields, scope, storedPath }: Pick<AdmittedRequest, 'route' | 'fields' | 'scope' | 'storedPath'>,
 ): string | undefined {
@@ -22,7 +22,7 @@ export function findUnknownPolicyWarning(
     if (grants === 'names' || grants === 'choices') for (const name of listPolicyNames(value)) named.add(name);
   }
   // A JWT role's template is not a policy name.
-  const unknown = host.tokens.unknownPolicies(scope.id, [...named].filter(isPolicyName));
+  const unknown = runtime.tokens.unknownPolicies(scope.id, [...named].filter(isPolicyName));
   if (unknown.length === 0) return undefined;
   const canList = canAccess(acl, '', 'list');
   const visible = withWorkBudgetSync(() => unknown.filter((name) => canList || canAccess(acl, name, 'read')));

@@ -16,7 +16,7 @@ import { pluginEngines } from '../../../apply/plugins/engine.ts';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { IssuedCredentialFacts } from './issued-credentials.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { getTenantId } from '../../scope.ts';
 
 /** The changes that count a credential against an issuance limit, or the error if the limit is reached. */
@@ -28,26 +28,29 @@ export interface IssuanceCharge {
 
 /** Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one. */
 export function chargeIssuanceLimit(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   admitted: AdmittedRequest,
   issued: { readonly decision: EncodedDecision; readonly grants: IssuedCredentialFacts },
 ): IssuanceCharge {
-  return chargeGroup(host, getIssuanceGroup(host, admitted, issued), admitted.call);
+  return chargeGroup(runtime, getIssuanceGroup(runtime, admitted, issued), admitted.call);
 }
 
 /** Like {@link chargeIssuanceLimit}, for the lease of a plugin. */
-export function chargeLeaseIssuance(host: Pick<StateReader, 'state' | 'factVersion'>, lease: Lease): IssuanceCharge {
+export function chargeLeaseIssuance(runtime: Pick<StateReader, 'state' | 'factVersion'>, lease: Lease): IssuanceCharge {
   const id = MountId(lease.mount);
-  const group = getLeaseIssuanceGroup({ id, engine: pluginEngines.secret.token, state: host.state(id) }, lease.payload);
-  return chargeGroup(host, group, { now: TimeMs(lease.issuedMs), factVersion: host.factVersion });
+  const group = getLeaseIssuanceGroup(
+    { id, engine: pluginEngines.secret.token, state: runtime.state(id) },
+    lease.payload,
+  );
+  return chargeGroup(runtime, group, { now: TimeMs(lease.issuedMs), factVersion: runtime.factVersion });
 }
 
 function chargeGroup(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   group: string | undefined,
   { now, factVersion }: Pick<Call, 'now' | 'factVersion'>,
 ): IssuanceCharge {
-  const state = host.state(internalMountId);
+  const state = runtime.state(internalMountId);
   const limit = group === undefined ? undefined : readIssuanceLimit(state, group, now);
   if (limit === undefined) return { facts: [], expects: [] };
   const key = issuanceCountStorageKey(limit.group);
@@ -67,13 +70,13 @@ function chargeGroup(
 }
 
 function getIssuanceGroup(
-  host: Pick<StateReader, 'state'>,
+  runtime: Pick<StateReader, 'state'>,
   { mount, engine, scope }: AdmittedRequest,
   { decision, grants }: { readonly decision: EncodedDecision; readonly grants: IssuedCredentialFacts },
 ): string | undefined {
   const { id } = mount.view;
   if (grants.lease !== undefined)
-    return getLeaseIssuanceGroup({ id, engine, state: host.state(id) }, grants.lease.payload);
+    return getLeaseIssuanceGroup({ id, engine, state: runtime.state(id) }, grants.lease.payload);
   const createsToken =
     id === clusterMounts.token && mount.relativePath.startsWith('create') && (decision.facts ?? []).length > 0;
   // Limit every login with an MFA passcode, even a wrong one or one for a batch token. A request that the limit rejects

@@ -10,8 +10,8 @@ import {
   buildCredentialRevocationFacts,
   addCredentialsToReply,
 } from './issued-credentials.ts';
-import type { Host } from '../../host.ts';
-import type { LogWriter } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { LogWriter } from '../../runtime-interfaces.ts';
 import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import type { WriteOutcome } from '../../../apply/pending-writes.ts';
@@ -27,25 +27,25 @@ import {
 } from '../../../apply/transaction.ts';
 import { requireKeyReplicated } from '../../standby/await-standby.ts';
 import { type TransactionInput, buildTransaction } from './build-transaction.ts';
-import { recordLoginUse } from '../../uses/request-use.ts';
+import { recordLoginUse } from '../../inventory/request-use.ts';
 
 /**
  * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns
  * `retry` if the attempt changed nothing and the request must be admitted again, for example after a conflict.
  */
-export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Outcome> {
+export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
   const { request, admitted, deadline, trace } = attempt;
   const { route, call, reads } = admitted;
-  const idempotency = findIdempotencyRecord(host, request, admitted);
+  const idempotency = findIdempotencyRecord(runtime, request, admitted);
   attempt.first.idempotencyVersion ??= idempotency?.version;
   const previous = idempotency?.outcome;
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
   if (previous !== undefined && mayReplay)
-    return { kind: 'completed', reply: await replayReply(host, previous, call.now) };
+    return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
   if (previous !== undefined)
     await requireLiveRetry(request, idempotency?.version !== attempt.first.idempotencyVersion);
-  const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
-  const decision = await runHandler(host, attempt, previous?.results);
+  const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
+  const decision = await runHandler(runtime, attempt, previous?.results);
   if (decision.login !== undefined) await attempt.chargeLogin();
   trace?.endStep('handle');
   if (idempotency !== undefined) requireRevocable(decision);
@@ -54,19 +54,19 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
   const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
   const results = previous?.results ?? [];
-  const grants = buildIssuedCredentialFacts(host, { ...attempt, decision, expects, previous: results });
-  const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
+  const grants = buildIssuedCredentialFacts(runtime, { ...attempt, decision, expects, previous: results });
+  const charged = chargeIssuanceLimit(runtime, admitted, { decision, grants });
   const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
-    refuseGrant(host, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
+    refuseGrant(runtime, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
   // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
   if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
   if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
   const { refusal, revision } = decision;
   // Public routes don't count against a token's use limit.
-  const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
+  const use = runtime.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
     previous !== undefined && route.onRepeat === 'replay' && refusal === undefined
-      ? buildCredentialRevocationFacts(host, admitted.scope, results)
+      ? buildCredentialRevocationFacts(runtime, admitted.scope, results)
       : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
@@ -76,20 +76,20 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
   };
   const outcome =
     (decision.facts ?? []).length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
-      ? completeWithoutWrite(host, admitted, decision, expects)
-      : toOutcome(await recordDecision(host, attempt, { decision, idempotency, hostChanges }), decision);
+      ? completeWithoutWrite(runtime, admitted, decision, expects)
+      : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
   trace?.endStep('record');
   if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
   if (outcome.kind === 'retry') return outcome;
   attempt.retrier.endTurn();
-  if (use.facts.length > 0) host.chargedRequests.add(request);
+  if (use.facts.length > 0) runtime.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
-  if (grants.login?.issued !== undefined) recordLoginUse(host, admitted, decision, grants.login.issued);
-  if (decision.hasKeyFact === true) await requireKeyReplicated(host, call.now);
+  if (grants.login?.issued !== undefined) recordLoginUse(runtime, admitted, decision, grants.login.issued);
+  if (decision.hasKeyFact === true) await requireKeyReplicated(runtime, call.now);
   const reply =
     decision.effect === undefined
       ? outcome.reply
-      : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
+      : await runEffects(runtime, { request, admitted, decision, deadline, lease: grants.lease });
   return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease, revision };
 }
 
@@ -102,22 +102,22 @@ function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedD
 }
 
 function runHandler(
-  host: Host,
+  runtime: Runtime,
   { request, admitted, noteLogin }: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<EncodedDecision> {
   const { route, call, reads, fields } = admitted;
   const decide = (): Promise<EncodedDecision> =>
-    host.trackReadsAsync(reads, () =>
+    runtime.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
   const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
-  return host.scheduler.run(kind, getNetworkPrefix(request), route.isPriority ? undefined : request.signal, decide);
+  return runtime.scheduler.run(kind, getNetworkPrefix(request), route.isPriority ? undefined : request.signal, decide);
 }
 
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
 async function recordDecision(
-  host: LogWriter,
+  runtime: LogWriter,
   { request, admitted, deadline, retrier }: Attempt,
   input: Omit<TransactionInput, 'admitted'>,
 ): Promise<WriteOutcome> {
@@ -126,7 +126,7 @@ async function recordDecision(
   if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
   // No reservation delays a revocation, a deletion or the count of a failed login.
   const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
-  return await host.record(buildTransaction({ ...input, admitted }, unreserved), deadline, { allowedWhenDiskFull });
+  return await runtime.record(buildTransaction({ ...input, admitted }, unreserved), deadline, { allowedWhenDiskFull });
 }
 
 /** A decision that the server refuses after the handler has accepted it. */
@@ -144,7 +144,7 @@ interface RefusedGrant {
  * guesses would bypass the lockout.
  */
 async function refuseGrant(
-  host: LogWriter,
+  runtime: LogWriter,
   { admitted, deadline }: Attempt,
   { decision, error, bookkeeping, expects }: RefusedGrant,
 ): Promise<Outcome> {
@@ -159,7 +159,7 @@ async function refuseGrant(
     ...bookkeeping,
   ];
   const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
-  const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
+  const recorded = await runtime.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
   const outcome = toOutcome(recorded, decision);
   if (outcome.kind === 'retry') return outcome;
   throw error;
@@ -170,13 +170,13 @@ async function refuseGrant(
  * log.
  */
 function completeWithoutWrite(
-  host: Pick<Host, 'restoredIndex' | 'findUnmetExpectation'>,
+  runtime: Pick<Runtime, 'restoredIndex' | 'findUnmetExpectation'>,
   admitted: AdmittedRequest,
   decision: EncodedDecision,
   expects: readonly TransactionExpectation[],
 ): Outcome {
-  if (admitted.restoredIndex !== host.restoredIndex) return { kind: 'retry' };
-  const conflict = host.findUnmetExpectation(expects, admitted.call.now);
+  if (admitted.restoredIndex !== runtime.restoredIndex) return { kind: 'retry' };
+  const conflict = runtime.findUnmetExpectation(expects, admitted.call.now);
   if (conflict !== undefined) return { kind: 'retry', conflict };
   return { kind: 'completed', reply: resolveReply(decision, []) };
 }

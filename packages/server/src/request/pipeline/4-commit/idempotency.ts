@@ -14,17 +14,17 @@ import { readSalt } from '@lockstep/auth/token/token-id';
 import { findBearerToken } from '../3-admit/request-caller.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 
 /** Rebuilds the original reply for an idempotent retry. The handler must not run again: the state has changed. */
-export async function replayReply(host: StandbyWaiter, outcome: IdempotentOutcome, nowMs: number): Promise<Reply> {
+export async function replayReply(runtime: StandbyWaiter, outcome: IdempotentOutcome, nowMs: number): Promise<Reply> {
   if (outcome.reply !== undefined) {
     const { hasKeyFact, ...reply } = JSON.parse(outcome.reply);
     // Clients retry an unknown outcome by themselves. The standby may still lack the key.
-    if (hasKeyFact === true) await requireKeyReplicated(host, nowMs);
+    if (hasKeyFact === true) await requireKeyReplicated(runtime, nowMs);
     return reply;
   }
   const first = outcome.results[0];
@@ -43,13 +43,13 @@ export interface IdempotencyRecord {
 }
 
 export function findIdempotencyRecord(
-  host: StateReader,
+  runtime: StateReader,
   request: ApiRequest,
   admitted: AdmittedRequest,
 ): IdempotencyRecord | undefined {
   if (request.idempotencyKey === undefined) return undefined;
   const key = idempotencyRecordStorageKey({
-    salt: readSalt(host.state(clusterMounts.token)),
+    salt: readSalt(runtime.state(clusterMounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
     path: `${encodeNamespaceId(admitted.scope.id)}${request.operation} ${admitted.storedPath}`,
@@ -60,7 +60,7 @@ export function findIdempotencyRecord(
       ...listOtherInputs(request, admitted).map((bytes) => Buffer.from(bytes).toString('base64')),
     ].join('\n'),
   });
-  return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
+  return { key, ...readIdempotencyRecord(runtime.state(internalMountId), key, admitted.call.now) };
 }
 
 /** Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by them. */

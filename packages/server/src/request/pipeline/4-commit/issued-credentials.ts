@@ -26,8 +26,8 @@ import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../
 import type { ApiRequest } from '../../api-request.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { MethodCompletion } from '../../login/deferred-login.ts';
-import type { Host } from '../../host.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
@@ -62,11 +62,11 @@ interface DecidedRequest {
 }
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
-export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest): IssuedCredentialFacts {
+export function buildIssuedCredentialFacts(runtime: Runtime, options: DecidedRequest): IssuedCredentialFacts {
   const { reads, call } = options.admitted;
   const { reply } = options.decision;
   try {
-    const grants = host.trackReads(reads, () => issueCredentials(host, options));
+    const grants = runtime.trackReads(reads, () => issueCredentials(runtime, options));
     const auth = grants.login?.auth ?? (typeof reply === 'function' ? undefined : reply.auth);
     requireTtlOutsideStep(call, auth?.leaseDurationSeconds ?? 0);
     requireExpiryOutsideStep(call, grants.lease?.expiresMs ?? 0);
@@ -78,7 +78,7 @@ export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest):
   }
 }
 
-function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {
+function issueCredentials(runtime: Runtime, options: DecidedRequest): IssuedCredentialFacts {
   const { login, lease, effect, reply, builtIn } = options.decision;
   if (builtIn?.kind === 'store-identity') {
     const { scope, call } = options.admitted;
@@ -87,29 +87,32 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   }
   if (builtIn?.kind === 'expect-live-lease') return { ...noGrants, expects: expectLiveLease(builtIn) };
   if (builtIn?.kind === 'wrap-reply' && typeof reply !== 'function')
-    return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, builtIn.terms) };
+    return { ...noGrants, ...buildWrappingToken(runtime, options.admitted, reply, builtIn.terms) };
   if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
-    return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
+    return { ...noGrants, facts: markCubbyholeOwner(runtime, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
   if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
   // An effect without a lease rotates a password.
-  if (hasExternalEffect && !(lease === undefined ? host.areExternalCallsAllowed() : areRequestedCallsAllowed(host)))
+  if (
+    hasExternalEffect &&
+    !(lease === undefined ? runtime.areExternalCallsAllowed() : areRequestedCallsAllowed(runtime))
+  )
     throw createExternalCallsPausedError();
   const newLease =
     lease === undefined ? undefined : buildLease(options.admitted.call, getLeaseOwner(options.admitted), lease);
-  const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
+  const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(runtime, options.admitted.mount.view);
   const { request, admitted, previous } = options;
   const isRetry = previous.some((result) => result?.['issuedTokenId'] !== undefined);
-  const replaced = replacePendingLogin(host, admitted.call, previous);
+  const replaced = replacePendingLogin(runtime, admitted.call, previous);
   const completion = getMethodCompletion(options);
   const loggedIn =
     login === undefined
       ? noGrants
-      : buildLoginFacts(host, {
+      : buildLoginFacts(runtime, {
           request,
           path: admitted.storedPath,
           call: admitted.call,
-          grant: completeGrant(host, options, login),
+          grant: completeGrant(runtime, options, login),
           subjects: listPresentedSubjects(admitted),
           completion,
           validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
@@ -118,7 +121,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   const { mountsUnchanged } = admitted;
   return {
     ...loggedIn,
-    facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced, ...loggedIn.facts],
+    facts: [...(newLease === undefined ? [] : buildLeaseFacts(runtime, newLease)), ...replaced, ...loggedIn.facts],
     expects: [...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
@@ -133,9 +136,9 @@ function expectLiveLease({
 }
 
 /** Adds the role and the inherited links to a grant. */
-function completeGrant(host: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
+function completeGrant(runtime: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
   const { role, user = '' } = getSubject();
-  const provenance = listPresentedLinks(host, admitted, grant);
+  const provenance = listPresentedLinks(runtime, admitted, grant);
   return { ...grant, role: grant.role ?? role ?? user, provenance };
 }
 
@@ -147,8 +150,8 @@ function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): M
   return { methodFacts, methodReads };
 }
 
-function toTokenFactRecord(host: StateReader, { fact }: { readonly fact: Uint8Array }): FactRecord {
-  return { mount: clusterMounts.token, factVersion: host.factVersion, fact };
+function toTokenFactRecord(runtime: StateReader, { fact }: { readonly fact: Uint8Array }): FactRecord {
+  return { mount: clusterMounts.token, factVersion: runtime.factVersion, fact };
 }
 
 /** The parts of a lease that come from its request. */
@@ -204,49 +207,49 @@ export function buildLease(call: Pick<Call, 'mount' | 'now' | 'random'>, owner: 
  * exceeding a quota.
  */
 export function checkLeaseQuotas(
-  host: StateReader,
+  runtime: StateReader,
   { id, namespace, path }: MountView,
 ): readonly TransactionExpectation[] {
   const mounts = getSiblingMounts(id);
-  const { path: namespacePath } = readScope(host, namespace);
-  const quotas = readQuotas(host.state(clusterMounts.system)).filter(
+  const { path: namespacePath } = readScope(runtime, namespace);
+  const quotas = readQuotas(runtime.state(clusterMounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === namespacePath || quota.path === namespacePath + path),
   );
   return quotas.map((quota) => {
     const key = quota.path === namespacePath ? totalLeaseCountKey : leaseCountKey(id);
-    if (readCounter(host.state(mounts.lease).get(key)) >= quota.leasesMax)
+    if (readCounter(runtime.state(mounts.lease).get(key)) >= quota.leasesMax)
       throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
     return { kind: 'below', mount: mounts.lease, key, limit: quota.leasesMax };
   });
 }
 
-export function buildLeaseFacts(host: StateReader, newLease: Lease): readonly FactRecord[] {
-  const { factVersion } = host;
+export function buildLeaseFacts(runtime: StateReader, newLease: Lease): readonly FactRecord[] {
+  const { factVersion } = runtime;
   const record = {
     mount: getSiblingMounts(newLease.mount).lease,
     factVersion,
     fact: leaseFacts.encode({ type: 'leaseCreated', ...newLease }),
   };
-  return [record, ...markHasDependents(host, newLease.tokenId, getMountNamespace(newLease.mount))];
+  return [record, ...markHasDependents(runtime, newLease.tokenId, getMountNamespace(newLease.mount))];
 }
 
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
-function markHasDependents(host: StateReader, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
+function markHasDependents(runtime: StateReader, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
   const key =
     namespace === rootNamespace
       ? tokenHasDependentsStorageKey(tokenId)
       : dependentNamespacesPrefix(tokenId) + namespace;
-  const state = ignoreConflicts(host.state(clusterMounts.token), 'marking a token twice is harmless');
+  const state = ignoreConflicts(runtime.state(clusterMounts.token), 'marking a token twice is harmless');
   if (state.get(key) !== undefined) return [];
   const fact = tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId, namespace: encodeNamespaceId(namespace) });
-  return [toTokenFactRecord(host, { fact })];
+  return [toTokenFactRecord(runtime, { fact })];
 }
 
 /** If the request writes to the caller's cubbyhole, marks the token so that the cubbyhole is deleted with it. */
-function markCubbyholeOwner(host: StateReader, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
+function markCubbyholeOwner(runtime: StateReader, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
   return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
-    ? markHasDependents(host, caller.tokenId, scope.id)
+    ? markHasDependents(runtime, caller.tokenId, scope.id)
     : [];
 }
 
@@ -270,18 +273,18 @@ export function addCredentialsToReply(
 
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
 export function buildCredentialRevocationFacts(
-  host: StateReader,
+  runtime: StateReader,
   scope: Scope,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
   const collectIds = (name: string): readonly string[] =>
     (results ?? []).map((result) => result?.[name]).filter((id) => typeof id === 'string');
-  const { factVersion } = host;
+  const { factVersion } = runtime;
   const leases = collectIds('leaseId');
   const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: leases });
   return [
     ...collectIds('issuedTokenId').map((id) =>
-      toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
+      toTokenFactRecord(runtime, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
     ),
     ...(leases.length === 0 ? [] : [{ mount: scope.mounts.lease, factVersion, fact: ending }]),
   ];
@@ -294,14 +297,14 @@ export function buildCredentialRevocationFacts(
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
 export function requireTokensReplaceableOnRetry(
-  host: StateReader,
+  runtime: StateReader,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,
 ): readonly TransactionExpectation[] {
   const mount = clusterMounts.token;
   const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
   return ids.flatMap((tokenId): readonly TransactionExpectation[] => {
-    const state = host.state(mount);
+    const state = runtime.state(mount);
     if (!isTokenAlive(state, tokenId, nowMs) || state.get(tokenUseCountStorageKey(tokenId)) !== undefined)
       throw new LockstepError(
         'failed-precondition',

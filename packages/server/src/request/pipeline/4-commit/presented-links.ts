@@ -9,7 +9,7 @@ import { parseCertificateForPathValidation } from '@lockstep/x509/path/path-cert
 import { readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { readUris } from '@lockstep/x509/uri-names';
 import type { AdmittedRequest } from '../../admitted-request.ts';
-import type { StateReader } from '../../host-interfaces.ts';
+import type { StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin } from '../3-admit/request-caller.ts';
 import { listCredentialMounts } from '../../resolve-mount.ts';
 import type { Scope } from '../../scope.ts';
@@ -18,12 +18,16 @@ import type { Scope } from '../../scope.ts';
  * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
  * the bearer token and client certificate if the handler read them. An auth method therefore cannot omit them.
  */
-export function listPresentedLinks(host: StateReader, admitted: AdmittedRequest, grant: LoginGrant): readonly Link[] {
+export function listPresentedLinks(
+  runtime: StateReader,
+  admitted: AdmittedRequest,
+  grant: LoginGrant,
+): readonly Link[] {
   const { texts, certificate } = getPresented(admitted);
   return [
     ...(grant.provenance ?? []),
-    ...texts.flatMap((text) => readJwtLinks(host, text)),
-    ...(certificate === undefined ? [] : readCertificateLinks(host, admitted.scope, certificate)),
+    ...texts.flatMap((text) => readJwtLinks(runtime, text)),
+    ...(certificate === undefined ? [] : readCertificateLinks(runtime, admitted.scope, certificate)),
   ];
 }
 
@@ -46,12 +50,12 @@ function getPresented({ call: { from }, fields }: AdmittedRequest): {
   return { texts: [...values].filter((value) => typeof value === 'string'), certificate };
 }
 
-function readJwtLinks(host: StateReader, text: string): readonly Link[] {
+function readJwtLinks(runtime: StateReader, text: string): readonly Link[] {
   const claims = parseClaims(text);
   if (!isObject(claims)) return [];
   const { sub, exp, [provenanceClaim]: signed } = claims;
   if (typeof sub !== 'string' || typeof exp !== 'number' || typeof signed !== 'string') return [];
-  return verifyLinks(host.state(clusterMounts.token), signed, { sub, exp });
+  return verifyLinks(runtime.state(clusterMounts.token), signed, { sub, exp });
 }
 
 function parseClaims(text: string): unknown {
@@ -63,14 +67,14 @@ function parseClaims(text: string): unknown {
   }
 }
 
-function readCertificateLinks(host: StateReader, scope: Scope, der: Uint8Array): readonly Link[] {
+function readCertificateLinks(runtime: StateReader, scope: Scope, der: Uint8Array): readonly Link[] {
   const { serial, tbs, spki, signed } = readCertificateOrigin(der);
-  const mounts = [...scope.ancestors, scope.id].flatMap((namespace) => listCredentialMounts(host, namespace));
+  const mounts = [...scope.ancestors, scope.id].flatMap((namespace) => listCredentialMounts(runtime, namespace));
   const stored = mounts.flatMap(({ view: mount, store }) => {
-    const state = ignoreConflicts(host.state(mount.id), "a certificate's links never change");
+    const state = ignoreConflicts(runtime.state(mount.id), "a certificate's links never change");
     const found = store.findCertificate?.({ state, mount }, serial);
     // Compare without the signature, because anyone can turn an ECDSA signature into another valid one.
     return found !== undefined && Buffer.from(found.der).includes(Buffer.from(tbs)) ? found.links : [];
   });
-  return [...verifyLinks(host.state(clusterMounts.token), signed, { spki }), ...stored];
+  return [...verifyLinks(runtime.state(clusterMounts.token), signed, { spki }), ...stored];
 }

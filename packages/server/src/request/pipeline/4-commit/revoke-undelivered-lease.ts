@@ -6,17 +6,17 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import { leaseRevocationRetryDelayMs, requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter } from '../../host-interfaces.ts';
+import type { LogWriter } from '../../runtime-interfaces.ts';
 
 /**
  * Ends a lease whose credential was never delivered, so that the leader revokes it immediately. If this cannot be
  * recorded, the lease still expires normally.
  */
-export async function revokeUndeliveredLease(host: LogWriter, lease: Lease): Promise<void> {
+export async function revokeUndeliveredLease(runtime: LogWriter, lease: Lease): Promise<void> {
   const deadline = performance.now() + requestDeadlineMs;
   for (;;) {
     try {
-      return await recordAbandoned(host, lease, deadline);
+      return await recordAbandoned(runtime, lease, deadline);
     } catch (error) {
       // Retry until the deadline. If the process was paused, this node may not know the current leader yet.
       if (!(error instanceof LockstepError) || performance.now() > deadline) throw error;
@@ -25,18 +25,18 @@ export async function revokeUndeliveredLease(host: LogWriter, lease: Lease): Pro
   }
 }
 
-async function recordAbandoned(host: LogWriter, lease: Lease, deadline: number): Promise<void> {
+async function recordAbandoned(runtime: LogWriter, lease: Lease, deadline: number): Promise<void> {
   const record = async (fact: LeaseFact, expects: readonly TransactionExpectation[]): Promise<void> => {
     const facts = [
-      { mount: getSiblingMounts(lease.mount).lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) },
+      { mount: getSiblingMounts(lease.mount).lease, factVersion: runtime.factVersion, fact: leaseFacts.encode(fact) },
     ];
-    await host.recordFacts({ facts, expects }, deadline);
+    await runtime.recordFacts({ facts, expects }, deadline);
   };
   await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
-  if (readLease(host.state(getSiblingMounts(lease.mount).lease), lease.id) !== undefined) return;
+  if (readLease(runtime.state(getSiblingMounts(lease.mount).lease), lease.id) !== undefined) return;
   // The lease is already gone. Its revocation may have run before the credential was created, so the credential may
   // still exist. Recreate the lease to trigger another revocation.
-  const expiresMs = await host.confirmRead(deadline);
+  const expiresMs = await runtime.confirmRead(deadline);
   await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
     { kind: 'absent', mount: getSiblingMounts(lease.mount).lease, key: leaseKey(lease.id) },
   ]);

@@ -7,8 +7,8 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { leaseCancellationTimeoutMs, stepsPerExternalOperationMax } from '../../../limits.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';
-import type { Host } from '../../host.ts';
-import type { LogWriter } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { LogWriter } from '../../runtime-interfaces.ts';
 import { revalidateRequest } from '../5-respond/finalize-response.ts';
 import type { RequestContext } from '../../admitted-request.ts';
 
@@ -18,7 +18,7 @@ import type { RequestContext } from '../../admitted-request.ts';
  * unless the engine has cancelled it.
  */
 export async function runEffects(
-  host: Host,
+  runtime: Runtime,
   context: RequestContext & { readonly decision: EncodedDecision; readonly lease: Lease | undefined },
 ): Promise<Reply> {
   const { request, admitted, deadline, lease } = context;
@@ -32,14 +32,14 @@ export async function runEffects(
   };
   try {
     const { decision } = context;
-    const reply = await runEffectSteps(host, { call, reads: admitted.reads, decision, deadline, onLeaseCancelled });
+    const reply = await runEffectSteps(runtime, { call, reads: admitted.reads, decision, deadline, onLeaseCancelled });
     // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
-    if (returnsData) await revalidateRequest(host, context, lease?.id);
+    if (returnsData) await revalidateRequest(runtime, context, lease?.id);
     return reply;
   } catch (error) {
-    if (lease !== undefined && !isLeaseCancelled) host.revokeInBackground(lease);
+    if (lease !== undefined && !isLeaseCancelled) runtime.revokeInBackground(lease);
     throw error;
   }
 }
@@ -49,7 +49,7 @@ export async function runEffects(
  * depends only on the keys that it reads itself. Returns the last reply.
  */
 export async function runEffectSteps(
-  host: Pick<LogWriter, 'recordFacts' | 'trackReadsAsync'>,
+  runtime: Pick<LogWriter, 'recordFacts' | 'trackReadsAsync'>,
   context: {
     readonly call: Call;
     readonly reads: ReadSet;
@@ -70,7 +70,7 @@ export async function runEffectSteps(
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     const { effect } = decision;
-    decision = await host.trackReadsAsync(context.reads, () => effect(context.call));
+    decision = await runtime.trackReadsAsync(context.reads, () => effect(context.call));
     const facts = [
       ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
       ...buildEventFacts(context.call.mount, decision.events, factVersion),
@@ -80,10 +80,10 @@ export async function runEffectSteps(
       // The step may have failed because the deadline passed. If this commit fails, the lease is revoked instead.
       const changes = { facts: [...facts, ...buildLeaseDeletion(context.call)], expects };
       const deadline = Math.max(context.deadline, performance.now() + leaseCancellationTimeoutMs);
-      await host.recordFacts(changes, deadline).then(context.onLeaseCancelled, () => undefined);
+      await runtime.recordFacts(changes, deadline).then(context.onLeaseCancelled, () => undefined);
       throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
     }
-    const results = await host.recordFacts({ facts, expects, decidedMs: context.call.now }, context.deadline);
+    const results = await runtime.recordFacts({ facts, expects, decidedMs: context.call.now }, context.deadline);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
   }

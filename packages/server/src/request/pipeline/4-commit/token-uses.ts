@@ -4,7 +4,7 @@ import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { findValidToken } from '../../authenticate.ts';
-import type { Host } from '../../host.ts';
+import type { Runtime } from '../../runtime.ts';
 import type { MaybeScopedRequest } from '../../scope.ts';
 
 /**
@@ -12,13 +12,13 @@ import type { MaybeScopedRequest } from '../../scope.ts';
  *
  * @throws {LockstepError} `denied` if another request spent the last use.
  */
-export async function consumeTokenUse(host: Host, token: Token, deadline: number): Promise<void> {
-  const { restoredIndex } = host;
-  const { facts, expects } = host.buildTokenUse(token);
+export async function consumeTokenUse(runtime: Runtime, token: Token, deadline: number): Promise<void> {
+  const { restoredIndex } = runtime;
+  const { facts, expects } = runtime.buildTokenUse(token);
   if (facts.length === 0) return;
   const alive: TransactionExpectation = { kind: 'token-alive', tokenId: token.id };
   const transaction = encodeTransaction({ facts, expects: [...expects, alive], idempotency: undefined, restoredIndex });
-  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
+  const { kind } = await runtime.record(transaction, deadline, { allowedWhenDiskFull: false });
   if (kind === 'applied') return;
   if (kind === 'conflict') throw new LockstepError('denied', 'permission denied');
   throw new LockstepError(
@@ -52,17 +52,17 @@ export interface RequestProgressAtFailure {
  * @returns The error to send. If counting fails, the original error is withheld, because it could reveal information.
  */
 export async function consumeTokenUseOnFailure(
-  host: Host,
+  runtime: Runtime,
   request: MaybeScopedRequest,
   progress: RequestProgressAtFailure,
   error: unknown,
 ): Promise<unknown> {
-  if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;
+  if (request.token === undefined || runtime.chargedRequests.has(request) || !isClientError(error)) return error;
   try {
-    const token = progress.token ?? findValidToken(host, request.token, progress.now);
+    const token = progress.token ?? findValidToken(runtime, request.token, progress.now);
     if (token === undefined || token.numUses === 0 || isUseExempt(request, progress)) return error;
     if (token.boundCidrs.length === 0 || isAddressInCidrs(token.boundCidrs, request.remoteAddress))
-      await consumeTokenUse(host, token, progress.deadline);
+      await consumeTokenUse(runtime, token, progress.deadline);
     return error;
   } catch (cause) {
     // Keep the original error: clients match its message to detect a wrapping token that was already used.

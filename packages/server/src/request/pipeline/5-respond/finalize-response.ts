@@ -9,11 +9,11 @@ import type { Outcome, RequestContext } from '../../admitted-request.ts';
 import { findAuditedWorkload } from '../../audit/audited-workload.ts';
 import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
 import { findAnyToken, findValidToken } from '../../authenticate.ts';
-import type { Host } from '../../host.ts';
-import type { LogWriter } from '../../host-interfaces.ts';
+import type { Runtime } from '../../runtime.ts';
+import type { LogWriter } from '../../runtime-interfaces.ts';
 import { isLoginRoute } from '../../login/login-failures.ts';
 import { warnUnlessReplicated } from '../../standby/await-standby.ts';
-import { recordRequestUse } from '../../uses/request-use.ts';
+import { recordRequestUse } from '../../inventory/request-use.ts';
 import { parseWrapTtl } from '../../wrapping/wrapping-token.ts';
 import { isReadOperation } from '@lockstep/contract/operation';
 
@@ -22,7 +22,7 @@ import { isReadOperation } from '@lockstep/contract/operation';
  * slow, also checks that the issued credentials are still valid. Records the use. Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
-  host: Host,
+  runtime: Runtime,
   context: RequestContext & {
     readonly audited: RequestAuditWriter;
     readonly startMs: number;
@@ -31,28 +31,28 @@ export async function finalizeResponse(
   { reply, leased, revision, wrapTtlSeconds }: Outcome & { readonly kind: 'completed' },
 ): Promise<Reply> {
   try {
-    let response = await host.features.wrap(withWrapTtl(context, wrapTtlSeconds), reply);
+    let response = await runtime.features.wrap(withWrapTtl(context, wrapTtlSeconds), reply);
     // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
     if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
-      response = await warnUnlessReplicated(host, response, context.deadline, context.request.releaseSlot);
+      response = await warnUnlessReplicated(runtime, response, context.deadline, context.request.releaseSlot);
     const login = isLoginRoute(context.admitted)
-      ? { ...context.subject, ...describeIssuedToken(host, context, reply) }
+      ? { ...context.subject, ...describeIssuedToken(runtime, context, reply) }
       : undefined;
     await context.audited.response(response, login);
     const leaseId = leased?.id ?? reply.lease?.id;
     if (performance.now() - context.startMs > recheckIssuedCredentialsAfterMs) {
-      if (leaseId !== undefined) await revalidateRequest(host, context, leaseId);
-      await revalidateIssuedTokens(host, context, [reply.auth?.clientToken, response.wrapped?.token]);
+      if (leaseId !== undefined) await revalidateRequest(runtime, context, leaseId);
+      await revalidateIssuedTokens(runtime, context, [reply.auth?.clientToken, response.wrapped?.token]);
     }
-    recordRequestUse(host, context.admitted, { revision });
+    recordRequestUse(runtime, context.admitted, { revision });
     const { policyWarning } = context.admitted;
     // A new token has Vault's own warning.
     if (policyWarning === undefined || reply.auth !== undefined) return response;
     return { ...response, warnings: [...(response.warnings ?? []), policyWarning] };
   } catch (error) {
-    if (leased !== undefined) host.revokeInBackground(leased);
+    if (leased !== undefined) runtime.revokeInBackground(leased);
     // A write has taken effect, although its client gets an error.
-    if (!isReadOperation(context.request.operation)) recordRequestUse(host, context.admitted, {});
+    if (!isReadOperation(context.request.operation)) recordRequestUse(runtime, context.admitted, {});
     throw error;
   }
 }
@@ -64,10 +64,10 @@ function withWrapTtl(context: RequestContext, seconds: number | undefined): Requ
   return { ...context, request: { ...context.request, wrapTtl } };
 }
 
-function describeIssuedToken(host: Host, { admitted }: RequestContext, { auth }: Reply): AuditedLogin {
+function describeIssuedToken(runtime: Runtime, { admitted }: RequestContext, { auth }: Reply): AuditedLogin {
   if (auth?.metadata['spiffe_id'] === undefined) return { auth };
-  const token = findAnyToken(host, Secret.fromText(auth.clientToken), admitted.call.now);
-  return { auth, workload: token && findAuditedWorkload(host, token) };
+  const token = findAnyToken(runtime, Secret.fromText(auth.clientToken), admitted.call.now);
+  return { auth, workload: token && findAuditedWorkload(runtime, token) };
 }
 
 /**
@@ -75,33 +75,33 @@ function describeIssuedToken(host: Host, { admitted }: RequestContext, { auth }:
  * valid.
  */
 export async function revalidateRequest(
-  host: LogWriter,
+  runtime: LogWriter,
   { request, admitted, deadline }: RequestContext,
   leaseId: string | undefined,
 ): Promise<void> {
-  const now = await host.confirmRead(deadline);
+  const now = await runtime.confirmRead(deadline);
   if (request.signal.aborted || performance.now() > deadline)
     throw new LockstepError(
       'deadline-exceeded',
       'the request timed out or the client disconnected; anything it created is being revoked',
     );
   const alive = admitted.expects.filter(({ kind }) => kind === 'token-alive' || kind === 'before');
-  if (!host.areExpectationsMet(alive, now)) throw new LockstepError('denied', 'permission denied');
+  if (!runtime.areExpectationsMet(alive, now)) throw new LockstepError('denied', 'permission denied');
   if (leaseId === undefined) return;
-  const lease = readLease(host.state(admitted.scope.mounts.lease), leaseId);
+  const lease = readLease(runtime.state(admitted.scope.mounts.lease), leaseId);
   if (lease === undefined || lease.isRevoking || lease.expiresMs <= now)
     throw new LockstepError('failed-precondition', 'the lease was revoked while the request was in flight');
 }
 
 /** Throws if a newly issued token in the reply is no longer valid. Does not check the caller's own token. */
 async function revalidateIssuedTokens(
-  host: Host,
+  runtime: Runtime,
   { deadline }: RequestContext,
   issued: readonly (string | undefined)[],
 ): Promise<void> {
   const tokens = issued.filter((token) => token !== undefined).filter((token) => token !== '');
   if (tokens.length === 0) return;
-  const now = await host.confirmRead(deadline);
-  if (tokens.some((token) => findValidToken(host, Secret.fromText(token), now) === undefined))
+  const now = await runtime.confirmRead(deadline);
+  if (tokens.some((token) => findValidToken(runtime, Secret.fromText(token), now) === undefined))
     throw new LockstepError('failed-precondition', 'the token was revoked while the request was in flight');
 }

@@ -1,0 +1,152 @@
+// Lists the objects of auth mounts that give policies to tokens. The list is derived from the routes, so a new auth method
+// only has to declare `grantsPolicies` on its fields.
+import type { Call, Engine, EngineRoute, MountView } from '@lockstep/contract/engine';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { Json, JsonObject } from '@lockstep/contract/json';
+import { listPolicyNames } from '@lockstep/contract/policy-name';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import type { EngineRunner } from '../../request/runtime-interfaces.ts';
+import { listMountedEngines, resolveMount } from '../../request/resolve-mount.ts';
+import type { Scope } from '../../request/scope.ts';
+
+/** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. */
+export interface Grant {
+  /** The policies of a `config` apply to every login of the mount. A token from a `token-role` may have any subset. */
+  readonly kind: 'role' | 'user' | 'group' | 'config' | 'token-role';
+  readonly mount: MountView;
+  /** Empty for a configuration. */
+  readonly name: string;
+  /** API path within the namespace, such as `auth/approle/role/web`. */
+  readonly path: string;
+  /** The policies that the object names, in lower case and sorted. They need not exist. */
+  readonly policies: readonly string[];
+  /** Globs for further policies that a token may get, from JWT claim templates or `allowed_policies_glob`. */
+  readonly policyGlobs: readonly string[];
+  /** True if tokens also get the `default` policy. For LDAP, only the configuration says so. */
+  readonly addsDefault: boolean;
+  /** The object's read response, for settings such as an LDAP user's `groups`. */
+  readonly data: JsonObject;
+}
+
+type GrantCall = Pick<Call, 'now' | 'signal'>;
+
+/** Number of names per list request. */
+const namesPerPage = 500;
+
+/** Yields the grants of all auth mounts of one namespace. Lets the event loop run every few milliseconds. */
+export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: GrantCall): AsyncGenerator<Grant> {
+  const pacer = { yieldedAtMs: performance.now() };
+  for (const { path, engine } of listMountedEngines(runtime, scope)) {
+    const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
+    if (mount?.engine !== engine) continue;
+    const internal = runtime.createInternalCall(mount.view, call.now, call.signal);
+    for (const source of listGrantSources(engine))
+      for await (const name of iterateNames(internal, source.list)) {
+        await yieldIfTimeSliceElapsed(pacer);
+        call.signal.throwIfAborted();
+        const grant = await readGrant(internal, source, name);
+        if (grant !== undefined) yield grant;
+      }
+  }
+}
+
+/** Returns the grant at an API path of a namespace, or undefined if there is none. */
+export async function findGrant(
+  runtime: EngineRunner,
+  scope: Scope,
+  call: GrantCall,
+  path: string,
+): Promise<Grant | undefined> {
+  const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
+  const found = mount?.routes.find('read', mount.relativePath);
+  if (mount === undefined || found?.kind !== 'found') return undefined;
+  const source = listGrantSources(mount.engine).find(({ read }) => read === found.match.route);
+  if (source === undefined) return undefined;
+  const name = found.match.parameters[source.parameter] ?? '';
+  return await readGrant(runtime.createInternalCall(mount.view, call.now, call.signal), source, name);
+}
+
+/** The routes of one kind of grant. */
+interface GrantSource {
+  readonly kind: Grant['kind'];
+  /** Undefined for a configuration. */
+  readonly list: EngineRoute | undefined;
+  readonly read: EngineRoute;
+  readonly parameter: string;
+  readonly policyFields: readonly string[];
+}
+
+const kindsByCollection: { readonly [path: string]: Grant['kind'] } = {
+  users: 'user',
+  groups: 'group',
+  'map/users': 'user',
+  'map/teams': 'group',
+};
+
+/** Finds the readable objects of an auth method whose fields name policies. */
+export function listGrantSources({ kind: engineKind, routes }: Engine): readonly GrantSource[] {
+  return routes.flatMap(({ operation, path, fields, aliasOf }): readonly GrantSource[] => {
+    const policyFields = Object.entries(fields)
+      .filter(([, field]) => ['names', 'choices'].includes(field.grantsPolicies ?? '') && field.aliasOf === undefined)
+      .map(([name]) => name);
+    // A route below an object, such as `role/:name/policies`, changes that object.
+    const [, collection, parameter = ''] = /^([^:]+?)(?:\/:(\w+)\*?)?$/.exec(path) ?? [];
+    if (operation !== 'write' || aliasOf !== undefined || collection === undefined) return [];
+    const read = routes.find((route) => route.operation === 'read' && route.path === path);
+    if (read === undefined || policyFields.length === 0) return [];
+    if (parameter === '') return [{ kind: 'config', list: undefined, read, parameter, policyFields }];
+    const list = routes.find((route) => route.operation === 'list' && route.path === collection);
+    assert(list !== undefined, 'objects that grant policies must have a list route');
+    const kind = engineKind === 'token' ? 'token-role' : (kindsByCollection[collection] ?? 'role');
+    return [{ kind, list, read, parameter, policyFields }];
+  });
+}
+
+/** Yields the names of a list route, page by page. */
+export async function* iterateNames(call: Call, list: EngineRoute | undefined): AsyncGenerator<string> {
+  if (list === undefined) return yield '';
+  let names: readonly string[] = [];
+  do {
+    names = toStrings((await readData(call, list, { after: names.at(-1) ?? '', limit: namesPerPage }))?.['keys']);
+    yield* names;
+  } while ('after' in list.fields && names.length === namesPerPage);
+}
+
+async function readGrant(call: Call, source: GrantSource, name: string): Promise<Grant | undefined> {
+  const { kind, list, read, parameter, policyFields } = source;
+  const data = await readData(call, read, { [parameter]: name });
+  if (data === undefined) return undefined;
+  const named = policyFields.flatMap((field) => listPolicyNames(data[field]));
+  const templates = named.filter((policy) => policy.includes('{{'));
+  return {
+    // GitHub's default user stands for every user.
+    kind: list?.path === 'map/users' && name.toLowerCase() === 'default' ? 'group' : kind,
+    mount: call.mount,
+    name,
+    path: call.mount.path + (list === undefined ? read.path : `${list.path}/${name}`),
+    policies: [...new Set(named.filter((policy) => !policy.includes('{{')))].sort(),
+    policyGlobs: [
+      ...templates.map((template) => template.replaceAll(/\{\{[^}]*\}\}/g, '*')),
+      ...toStrings(data['allowed_policies_glob']),
+    ],
+    addsDefault:
+      data['token_no_default_policy'] === false && !toStrings(data['disallowed_policies']).includes('default'),
+    data,
+  };
+}
+
+/** Runs a read or list route. Returns undefined if it finds nothing. */
+export async function readData(call: Call, route: EngineRoute, input: JsonObject): Promise<JsonObject | undefined> {
+  try {
+    const { reply } = await route.handle(call, parseFields(route.fields, input).values as never);
+    return typeof reply === 'function' ? undefined : reply.data;
+  } catch (error) {
+    if (error instanceof LockstepError && error.code === 'not-found') return undefined;
+    throw error;
+  }
+}
+
+function toStrings(value: Json | undefined): readonly string[] {
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
+}

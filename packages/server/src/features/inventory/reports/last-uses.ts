@@ -1,0 +1,99 @@
+import { NamespaceId } from '@lockstep/contract/ids';
+import { leasePrefix } from '@lockstep/engine-system/leases/keys';
+import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
+import { resolveMount } from '../../../request/resolve-mount.ts';
+import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
+import { listRelatives, type ReportContext } from './context.ts';
+import { findConsumedObject, findConsumedPrefix } from './engine-objects.ts';
+import { listDecidingRules } from './evaluate-use.ts';
+import { cacheAccess, type Caller, isInPeriod, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';
+import { type Access, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
+
+/** What the record says about each object. A key is the object's namespace followed by its API path. */
+export interface LastUses {
+  /** The time of a use. It is the last one unless it lies in the period. */
+  readonly certain: Map<string, number>;
+  /** The objects and folders that were possibly used in the period. */
+  readonly possible: Set<string>;
+  /** The policies that a caller or a live token has. */
+  readonly held: Set<string>;
+}
+
+/** Reads all uses, live tokens and leases of the namespaces. Callers that the client may not see count too. */
+export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
+  const { runtime, call } = context;
+  const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set() };
+  for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
+    await addCaller(context, found, caller);
+  for (const scope of scopes) {
+    for await (const { role, entityId, policies } of iterateTokens(context, scope)) {
+      if (role !== undefined) markUsed(found, scope.path + role.path, call.now);
+      markUsed(found, getEntityKey(scope, entityId), call.now);
+      for (const name of policies) found.held.add(getPolicyKey(scope, name));
+    }
+    const findRole = (leaseId: string): string | undefined =>
+      findConsumedObject(resolveMount(runtime, scope, 'read', leaseId.slice(0, leaseId.lastIndexOf('/'))), 'read');
+    for await (const path of iterateRecords(context, scope.mounts.lease, leasePrefix, findRole))
+      markUsed(found, scope.path + path, call.now);
+  }
+  return found;
+}
+
+const getEntityKey = (scope: Scope, id: string): string => `${scope.path}identity/entity/id/${id}`;
+const getPolicyKey = (scope: Scope, name: string): string => `${scope.path}sys/policies/acl/${name}`;
+
+function markUsed({ certain }: LastUses, key: string, atMs: number): void {
+  if (atMs > (certain.get(key) ?? 0)) certain.set(key, atMs);
+}
+
+async function addCaller(context: ReportContext, found: LastUses, caller: Caller): Promise<void> {
+  const uses = await listCallerUses({ ...context, startMs: 0 }, caller);
+  const lastMs = uses.reduce((latest, use) => Math.max(latest, use.lastMs), 0);
+  markUsed(found, getEntityKey(caller.scope, caller.entityId), lastMs);
+  if (caller.role !== undefined) markUsed(found, caller.scope.path + caller.role.path, lastMs);
+  for (const { namespace, entityId, isHandedOver } of caller.linkedEntities) {
+    const home = findScope(context.runtime, NamespaceId(namespace));
+    if (home !== undefined && !isHandedOver) markUsed(found, getEntityKey(home, entityId), lastMs);
+  }
+  const variants = listVariants(caller).map((subject) => cacheAccess(context.current, subject));
+  // The namespaces in which each of the caller's policies already has a use in the period.
+  const settled = new Set<string>();
+  const runsPlan = uses.some(isPartOfPlan);
+  for (const use of uses.filter(({ scope }) => isWithin(scope, context.scope.id))) {
+    await context.pace();
+    const mark = (key: string, isCertain: boolean): void => {
+      if (isCertain) markUsed(found, key, use.lastMs);
+      else if (isInPeriod(context, use.lastMs)) found.possible.add(key);
+    };
+    const object = findUsedObject(context, use);
+    if (object !== undefined) mark(use.scope.path + object, !use.isMerged && !(runsPlan && use.revision !== undefined));
+    if (settled.has(use.scope.id)) continue;
+    const open = variants.filter((resolve) => addHeldPolicies(context, found, resolve(use)));
+    if (open.length === 0) settled.add(use.scope.id);
+    for (const { scope, policy } of open.flatMap((resolve) => listDecidingRules(context, resolve(use), use)))
+      mark(getPolicyKey(scope, policy), !use.isMerged);
+  }
+}
+
+/** `lockstep plan` reads each declared secret with an ordinary request. Unlike a workload, it also reads the declared settings. */
+function isPartOfPlan({ path, capability }: Use): boolean {
+  return path === 'sys/access/impact' || (capability === 'read' && /^sys\/(?:mounts|policies\/acl)\//.test(path));
+}
+
+function findUsedObject({ runtime }: ReportContext, use: Use): string | undefined {
+  const { scope, path, capability, caller, isMerged } = use;
+  if (capability === 'login') return caller.role && `${caller.role.path}/${isMerged ? '' : use.credentialAccessor}`;
+  if (use.isMissing) return undefined;
+  return (isMerged ? findConsumedPrefix : findConsumedObject)(resolveMount(runtime, scope, 'read', path), capability);
+}
+
+/** Returns true if one of the policies has no known use in the period yet. */
+function addHeldPolicies(context: ReportContext, { held, certain }: LastUses, access: Access | undefined): boolean {
+  const keys = (access?.grants ?? []).flatMap(({ scope, policies }) =>
+    policies
+      .filter((name) => name !== defaultPolicyName && name !== rootPolicyName)
+      .map((name) => getPolicyKey(scope, name)),
+  );
+  for (const key of keys) held.add(key);
+  return keys.some((key) => !isInPeriod(context, certain.get(key) ?? -Infinity));
+}

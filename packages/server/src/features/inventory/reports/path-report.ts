@@ -1,0 +1,169 @@
+import type { PathReport } from '@lockstep/contract/access-reports';
+import type { Operation } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { findSecretSummary, iterateSecretNames, type SecretSummary } from '@lockstep/engine-kv/inventory';
+import { useResolutionMs } from '../../../apply/inventory/limits.ts';
+import { requestPathSegmentsMax } from '../../../limits.ts';
+import { resolveKvPath } from '../../../request/kv-path.ts';
+import { findNodeRoute } from '../../../request/node-route.ts';
+import { canonicalizePath, canonicalizeRequestTarget } from '../../../request/pipeline/1-resolve/canonicalize.ts';
+import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { resolveMount } from '../../../request/resolve-mount.ts';
+import type { Scope } from '../../../request/scope.ts';
+import { formatTime, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
+import { findConsumedObject, readSettings } from './engine-objects.ts';
+import { UseCollector } from './format-uses.ts';
+import { isContained, iteratePathUses, listHostIds, type Use } from './recorded-uses.ts';
+import { findWhoCan } from './who-can.ts';
+
+/** A path that the client may see. */
+export interface LocatedPath {
+  readonly scope: Scope;
+  readonly path: string;
+  readonly target: PathReport['target'];
+  /** The spelling under which uses are recorded, if it differs. */
+  readonly storedPath?: string;
+  readonly isPublic?: boolean;
+  readonly secret?: SecretSummary;
+}
+
+/** Reports who can use a path, who did, and who has not read the current version of a secret. */
+export async function reportPath(context: ReportContext, located: LocatedPath): Promise<ReportBody<PathReport>> {
+  const { scope, path, target, storedPath = path, secret } = located;
+  const { runtime } = context;
+  const { shortPath } = resolveKvPath(runtime, scope, path);
+  await addNotes(context, located, shortPath);
+  const [did, outdated] = [new UseCollector(context), new UseCollector(context)];
+  const readers = new Map<string, Use>();
+  const writers = new Set<string>();
+  // The author of a patch has the other fields only after reading the previous version.
+  const isAuthor = (use: Use): boolean =>
+    writers.size === 1 &&
+    writers.has(identifyReader(use)) &&
+    (secret?.author?.operation !== 'patch' || use.revision?.version === secret.version - 1);
+  const isCurrent = ({ revision }: Use): boolean =>
+    revision?.version === secret?.version && revision?.writtenMs === secret?.writtenMs;
+  for await (const use of iteratePathUses(context, scope, storedPath)) {
+    if (use.isMissing && target !== 'missing-secret') continue;
+    did.add(use);
+    if (secret !== undefined && mayHaveWritten(use, secret)) writers.add(identifyReader(use));
+    if (secret === undefined || use.capability !== 'read') continue;
+    const known = readers.get(identifyReader(use));
+    if (known === undefined || isCurrent(use) || (!isCurrent(known) && known.lastMs < use.lastMs))
+      readers.set(identifyReader(use), use);
+  }
+  for (const use of readers.values()) {
+    await context.pace();
+    if (!isCurrent(use) && !isAuthor(use) && !isContained(context, use)) outdated.add(use);
+  }
+  return {
+    kind: 'path',
+    namespace: scope.path,
+    path,
+    display_path: shortPath,
+    target,
+    can: await findWhoCan(context, scope, target === 'folder' ? { path } : canonicalizePath(runtime, scope, path)),
+    did: await did.toPage(),
+    current_version:
+      secret === undefined || secret.version === 0
+        ? null
+        : { version: secret.version, created: formatTime(secret.writtenMs), not_read_by: await outdated.toPage() },
+  };
+}
+
+/** Explains why an empty list might not mean that nobody uses the path that the client had in mind. */
+async function addNotes(context: ReportContext, located: LocatedPath, shortPath: string): Promise<void> {
+  const { scope, path, target, isPublic } = located;
+  const { runtime, notes } = context;
+  if (target === 'missing-secret') notes.add(`No secret exists at ${shortPath}. Check the spelling of the path.`);
+  if (target === 'folder') notes.add(`${shortPath} is a folder. The report covers the paths below ${path}.`);
+  if ((located.secret?.version ?? 0) > 1)
+    notes.add(
+      'Hosts that share a login, such as an AppRole, are one caller. If one has read the current version, the others may still lack it.',
+    );
+  if (isPublic === true)
+    notes.add('Anyone can use this path without a token. Of such requests, only logins are recorded.');
+  if (listForwardedPaths(context, scope).some((mount) => path.startsWith(mount)))
+    notes.add('The source Vault serves this mount. Requests that go there directly are not recorded.');
+  const object = target === 'path' ? findConsumedObject(resolveMount(runtime, scope, 'read', path), 'read') : undefined;
+  if (object !== undefined && (await readSettings(context, scope, object)) === undefined)
+    notes.add(`${object} does not exist. Check the spelling of the path.`);
+}
+
+/** Reports whether a use can be the write of the current version. Its time alone is not exact enough. */
+function mayHaveWritten({ caller, capability, lastMs, isMerged }: Use, { author, writtenMs }: SecretSummary): boolean {
+  if (isMerged || author?.operation !== capability || lastMs + useResolutionMs <= writtenMs) return false;
+  return author.entityId === caller.entityId && (author.entityId !== '' || author.actor === caller.displayName);
+}
+
+/** A change of its policies or a new enrollment makes a new caller of a workload. The earlier caller never reads again. */
+function identifyReader({ caller }: Use): string {
+  const { id, entityId, role } = caller;
+  if (entityId === '' || role === undefined) return id;
+  return [entityId, role.path, ...listHostIds(caller)].join();
+}
+
+/**
+ * Resolves either spelling of a path. A trailing `/` or `/*` selects a folder.
+ *
+ * @returns An error if no route serves the path. Without `sudo`, that error does not differ from the one for a hidden path.
+ */
+export async function locatePath(context: ReportContext, given: string): Promise<LocatedPath | LockstepError> {
+  const { runtime, visibility } = context;
+  if (given.split('/').length > requestPathSegmentsMax)
+    return fieldError('path', `must have at most ${requestPathSegmentsMax} segments`);
+  const normalized = given.replaceAll(/\/+/g, '/').replace(/^\//, '').replace(/\/\*$/, '/');
+  const { scope, path } = descendByPath(runtime, context.scope, normalized);
+  const located = (await locateSecret(context, scope, path)) ?? locateRoute(context, scope, path);
+  if (located !== undefined && visibility.showsPath(scope, located.path.replace(/\/$/, '/*'))) return located;
+  return visibility.showsAll(scope)
+    ? new LockstepError('not-found', `no mount or route serves this path; check its spelling and namespace`)
+    : new LockstepError('denied', 'permission denied', { hint: 'without sudo, name a path that you can read' });
+}
+
+async function locateSecret(context: ReportContext, scope: Scope, given: string): Promise<LocatedPath | undefined> {
+  const { apiPath: path, secret } = resolveKvPath(context.runtime, scope, given);
+  if (secret === undefined) return undefined;
+  const name = secret.name.replace(/\/$/, '');
+  const folder = { scope, path: path.replace(/\/?$/, '/'), target: 'folder' } as const;
+  const state = context.runtime.state(secret.mount.id);
+  const summary = findSecretSummary(state, secret.name, context.call.now);
+  if (name === '') return folder;
+  if (summary !== undefined) return { scope, path, target: 'secret', secret: summary };
+  const { value: below } = await iterateSecretNames(state, `${name}/`).next();
+  if (below.length > 0 && context.visibility.showsPath(scope, `${folder.path}*`)) return folder;
+  return { scope, path, target: 'missing-secret' };
+}
+
+const operations: readonly Operation[] = ['read', 'write', 'delete', 'patch'];
+
+function locateRoute(context: ReportContext, scope: Scope, path: string): LocatedPath | undefined {
+  const { runtime } = context;
+  for (const operation of path.endsWith('/') ? [] : operations) {
+    if (findNodeRoute(runtime.features.nodeRoutes, { operation, path }).kind === 'found')
+      return { scope, path, target: 'path' };
+    const mount = resolveMount(runtime, scope, operation, path);
+    const found = mount?.routes.find(operation, mount.relativePath);
+    if (mount === undefined || found?.kind !== 'found') continue;
+    const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
+    const isLogin = mount.engine.class === 'auth' && mount.relativePath.startsWith('login/');
+    return {
+      scope,
+      path,
+      storedPath: isLogin ? `${mount.view.path}login` : storedPath,
+      target: 'path',
+      isPublic: found.match.route.isPublic,
+    };
+  }
+  const mount = resolveMount(runtime, scope, 'list', path);
+  const segments = mount?.relativePath.split('/').filter((segment) => segment !== '') ?? [];
+  const isBelow = ({ path: pattern }: { readonly path: string }): boolean => {
+    const parts = pattern.split('/');
+    return segments.every(
+      (segment, at) => parts[at] === segment || (parts[at]?.startsWith(':') ?? pattern.endsWith('*')),
+    );
+  };
+  return mount?.engine.routes.some(isBelow) === true
+    ? { scope, path: path.replace(/\/?$/, '/'), target: 'folder' }
+    : undefined;
+}

@@ -1,0 +1,78 @@
+// What the reports need to know about services, and about the policies and roles that derive from them.
+import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { encodeStoredPolicy } from '@lockstep/policy/stored-policy';
+import { policyStorageKey } from '@lockstep/policy/keys';
+import type { ServiceEnvironment } from '@lockstep/service/environment';
+import { expandService } from '@lockstep/service/expand-service';
+import { getServicePolicyName } from '@lockstep/service/names';
+import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
+import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
+import { createOwnerCheck } from '../../../request/owner-access.ts';
+import { resolveMount } from '../../../request/resolve-mount.ts';
+import type { Scope } from '../../../request/scope.ts';
+import type { ReportContext } from './context.ts';
+import { listFolders } from './engine-objects.ts';
+import type { Change, Simulation } from './simulate-change.ts';
+
+export interface DerivationSource {
+  readonly kind: 'service' | 'host group';
+  readonly name: string;
+}
+
+/** Returns the service or host group that derives the policy or role at an API path, if any does. */
+export function findDerivationSource(
+  { runtime }: ReportContext,
+  scope: Scope,
+  path: string,
+): DerivationSource | undefined {
+  const [, prefix, name] = /\/(service[/-]|hosts-)([^/]+)$/.exec(path) ?? [];
+  if (name === undefined) return undefined;
+  const kind = prefix === 'hosts-' ? 'host group' : 'service';
+  const record = (kind === 'service' ? readServiceRecord : readHostGroup)(runtime.state(scope.mounts.service), name);
+  const mount = resolveMount(runtime, scope, 'read', path);
+  const isDerived = record?.derived.some((one) => one.mount === mount?.view.id && one.path === mount.relativePath);
+  return isDerived === true ? { kind, name } : undefined;
+}
+
+/**
+ * Applies the write or deletion of a service to its policy in the overlay. A change of `runs_on` counts as a deletion, because
+ * the recorded callers run in the old place.
+ */
+export function simulateServiceChange(
+  context: ReportContext,
+  { overlay, created }: Simulation,
+  { scope, operation, fields, index }: Change,
+  name: string,
+): void {
+  const record = readServiceRecord(context.runtime.state(scope.mounts.service), name);
+  if (record === undefined) return;
+  const service = operation === 'write' ? parseDefinition(name, fields) : undefined;
+  const key = policyStorageKey(getServicePolicyName(name));
+  if (
+    service === undefined ||
+    !isDeepStrictEqual(service.definition.runs_on, JSON.parse(record.definitionJson).runs_on)
+  )
+    return overlay.write(scope.mounts.policy, index).delete(key);
+  // A mount that the changes create has no recorded uses.
+  const sources = service.sources.filter(({ path }) => !listFolders(path).some((one) => created.has(scope.path + one)));
+  const text = derivePolicy(context, scope, { ...service, sources });
+  overlay.write(scope.mounts.policy, index).put(key, encodeStoredPolicy({ text, allowsSlashes: false }));
+}
+
+function derivePolicy({ runtime }: ReportContext, scope: Scope, service: ParsedService): string {
+  const environment: ServiceEnvironment = {
+    findMount: (path) => {
+      const mount = findMountByPath(runtime.state(scope.mounts.system), path);
+      return mount && { path: mount.view.path, type: mount.kind === 'kv' ? 'kv-v2' : mount.kind };
+    },
+    // The policy depends on no setting of the SPIFFE mount or a PKI role. An earlier change may create them, and an error
+    // would reveal them to a client that cannot read them.
+    readObject: () => ({ trust_domain: 'example.org', require_cn: false, key_type: 'any' }),
+  };
+  const hasOwnerAccess = createOwnerCheck(runtime, scope, service.definition.owner);
+  const text = expandService(service, environment, hasOwnerAccess).objects[0]?.data['policy'];
+  assert(typeof text === 'string', 'the first derived object is the policy');
+  return text;
+}

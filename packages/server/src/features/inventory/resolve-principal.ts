@@ -1,0 +1,356 @@
+// Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
+import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
+import type { Entity } from '@lockstep/auth/identity/facts.generated';
+import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
+import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
+import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
+import { deriveAccessor } from '@lockstep/auth/token/generate-token';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import {
+  getTokenNamespace,
+  readTokenLinks,
+  readTokenRecord,
+  readTokenRecordByAccessor,
+  readTokenRecordByValue,
+  type Token,
+} from '@lockstep/auth/token/lookup';
+import type { Call, MountView } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { rootNamespace, MountId } from '@lockstep/contract/ids';
+import { derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { Secret } from '@lockstep/contract/secret';
+import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { normalizeSerial } from '@lockstep/x509/serials';
+import { appRoles } from '@lockstep/auth/approle/find-role';
+import { storageKeyBytesMax } from '@lockstep/storage/limits';
+import type { Authorizer, EngineRunner } from '../../request/runtime-interfaces.ts';
+import { listCredentialMounts } from '../../request/resolve-mount.ts';
+import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import {
+  findLeasedName,
+  getScanState,
+  readLeaseLinks,
+  scanCredentials,
+  scanLeases,
+  scanMount,
+  scanServices,
+  scanTokens,
+} from './credentials.ts';
+import { findHolder, listEntityPrincipals } from './holder.ts';
+
+export interface ResolvedPrincipal {
+  readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
+  /** A spelling that selects only this principal, such as `entity:alice`. A batch token has none, and gets a label. */
+  readonly name: string;
+  readonly foundBy: Spelling;
+  /** The entity itself, or the one that holds or requested the credential. */
+  readonly entity: Entity | undefined;
+  readonly token: Token | undefined;
+  /** The links of the credential that was found. */
+  readonly links: readonly Link[];
+  /** The values of `Link.principal` that stand for this principal. The first identifies it. */
+  readonly principals: readonly string[];
+}
+
+/** The next step after a name was not found. */
+export const unstoredCredentialHint =
+  "for an SVID's serial number or a former database user, search the audit log: see docs/access/trace-a-credential.md";
+
+const spellings = [
+  'entity',
+  'host',
+  'login',
+  'spiffe-id',
+  'token',
+  'accessor',
+  'lease',
+  'certificate',
+  'secret-id',
+  'database-user',
+] as const;
+/** The prefix that restricts a search to one kind of name, as in `login:userpass/alice`. */
+type Spelling = (typeof spellings)[number];
+type Match = Omit<ResolvedPrincipal, 'foundBy'>;
+
+interface Search {
+  readonly runtime: Authorizer & EngineRunner;
+  readonly call: Call;
+  readonly scope: Scope;
+  readonly text: string;
+  readonly spelling: Spelling | undefined;
+}
+
+/**
+ * Returns the principal of the call's namespace that `input` names. The caller must authorize the request.
+ *
+ * @throws {LockstepError} `not-found`, or `invalid-input` with a spelling for each of several matches.
+ */
+export async function resolvePrincipal(
+  runtime: Search['runtime'],
+  call: Call,
+  input: Secret,
+): Promise<ResolvedPrincipal> {
+  const found = await findPrincipals(runtime, call, input);
+  if (found.length > 1)
+    throw new LockstepError(
+      'invalid-input',
+      `the name matches several principals; use one of ${found.map(({ name }) => name).join(', ')}`,
+    );
+  if (found[0] !== undefined) return found[0];
+  throw new LockstepError(
+    'not-found',
+    input.revealText().startsWith('spiffe://')
+      ? 'this SPIFFE ID has not logged in to this namespace; if it is correct, write spiffe-id: before it'
+      : `no entity, login, token, accessor, lease, database user or certificate of this namespace has that name; ${unstoredCredentialHint}`,
+  );
+}
+
+/** Like {@link resolvePrincipal}, but returns every match. */
+export async function findPrincipals(
+  runtime: Search['runtime'],
+  call: Call,
+  input: Secret,
+): Promise<readonly ResolvedPrincipal[]> {
+  const given = input.revealText().trim();
+  const spelling = spellings.find((prefix) => given.startsWith(`${prefix}:`));
+  const text = spelling === undefined ? given : given.slice(spelling.length + 1);
+  if (text === '') return [];
+  const search = { runtime, call, scope: getCallScope(call), text, spelling };
+  const found: ResolvedPrincipal[] = [];
+  for (const foundBy of spelling === undefined ? spellings : [spelling]) {
+    // Only a batch token is longer than a storage key.
+    if (foundBy !== 'token' && Buffer.byteLength(text) > storageKeyBytesMax / 2) continue;
+    // These names are generated, and finding them takes a scan.
+    if (found.length > 0 && (foundBy === 'secret-id' || foundBy === 'database-user')) break;
+    for (const match of await finders[foundBy](search))
+      if (!found.some(({ principals }) => principals[0] === match.principals[0])) found.push({ ...match, foundBy });
+  }
+  return found.length > 0 ? found : await findDeleted(search);
+}
+
+const finders: Record<Spelling, (search: Search) => readonly Match[] | Promise<readonly Match[]>> = {
+  entity: (search) => {
+    const state = getScanState(search.runtime, search.scope.mounts.identity);
+    return matchEntity(search, readEntity(state, search.text) ?? findEntityByName(state, search.text));
+  },
+  host: (search) => {
+    const { runtime, scope, text } = search;
+    const state = getScanState(runtime, scope.mounts.identity);
+    const stored = readHost(state, text);
+    return matchEntity(search, stored && readEntity(state, findHostEntityId(state, stored)));
+  },
+  login: (search) =>
+    listLoginNames(search).flatMap(({ mount, name }) => matchEntity(search, findAliasOwner(search, mount, name))),
+  'spiffe-id': findSpiffeId,
+  token: (search) => {
+    const { runtime, text } = search;
+    const value = Secret.fromText(text);
+    const tokens = getScanState(runtime, clusterMounts.token);
+    return matchToken(search, decryptBatchToken(runtime.tokens, value) ?? readTokenRecordByValue(tokens, value));
+  },
+  accessor: async (search) => {
+    const { runtime, call, scope, text } = search;
+    if (!isAuditHash(search))
+      return matchToken(search, readTokenRecordByAccessor(getScanState(runtime, clusterMounts.token), scope.id, text));
+    for await (const { token } of scanTokens(runtime, call, scope))
+      if (isAccessor(search, token.accessor)) return matchToken(search, token);
+    return [];
+  },
+  lease: (search) => {
+    const lease = readLease(getScanState(search.runtime, search.scope.mounts.lease), search.text);
+    if (lease !== undefined) return matchLease(search, lease);
+    const tokenId = /^auth\/.*\/([\w-]+)(?:\.\w+)?$/.exec(search.text)?.[1] ?? '';
+    return matchToken(search, readTokenRecord(getScanState(search.runtime, clusterMounts.token), tokenId));
+  },
+  certificate: findCertificates,
+  'secret-id': findSecretIds,
+  'database-user': async (search) => {
+    const matches: Match[] = [];
+    for await (const { lease } of scanLeases(search.runtime, search.call, search.scope))
+      if (findLeasedName(search.runtime, lease) === search.text) matches.push(...matchLease(search, lease));
+    return matches;
+  },
+};
+
+function matchEntity(search: Search, entity: Entity | undefined): readonly Match[] {
+  if (entity === undefined) return [];
+  const principals = listEntityPrincipals(search.runtime, search.scope, entity);
+  return [{ kind: 'entity', name: formatEntityName(search, entity), entity, token: undefined, links: [], principals }];
+}
+
+/** Reports whether a name has the form that a first login gives its entity. */
+export function isGeneratedEntityName(name: string): boolean {
+  return /^entity_[\da-f]+$/.test(name);
+}
+
+/** Replaces a generated name with a login that selects only this entity. An AppRole's alias can be a credential. */
+function formatEntityName(search: Search, { id, name, aliasIds: [aliasId = ''] }: Entity): string {
+  const alias = readAlias(getScanState(search.runtime, search.scope.mounts.identity), aliasId);
+  const mount = listAuthMounts(search).find(({ accessor }) => accessor === alias?.mountAccessor);
+  const login = mount?.kind === 'approle' ? alias?.metadata.find(({ key }) => key === 'role_name')?.value : alias?.name;
+  if (!isGeneratedEntityName(name) || mount === undefined || login === undefined) return `entity:${name}`;
+  const text = removePrefix(mount.path, 'auth/') + login;
+  // The search trims and limits its input, so it might not find another name again.
+  if (!/^[!-~]{1,200}$/.test(text)) return `entity:${name}`;
+  const owners = listLoginNames({ ...search, text }).flatMap(
+    (one) => findAliasOwner(search, one.mount, one.name) ?? [],
+  );
+  return owners.length === 1 && owners[0]?.id === id ? `login:${text}` : `entity:${name}`;
+}
+
+function matchToken(search: Search, token: Token | undefined): readonly Match[] {
+  if (token === undefined || getTokenNamespace(token) !== search.scope.id) return [];
+  const links = readTokenLinks(getScanState(search.runtime, clusterMounts.token), token);
+  const name = token.accessor === '' ? token.id : `accessor:${token.accessor}`;
+  return [{ ...matchCredential(search, 'token', name, links), token }];
+}
+
+/** Returns the token that obtained a lease, unless it belongs to an ancestor namespace. */
+function matchLease(search: Search, lease: Lease): readonly Match[] {
+  const match = matchCredential(search, 'token', `lease:${lease.id}`, readLeaseLinks(search.runtime, lease));
+  const [principal = ''] = match.principals;
+  if (parsePrincipal(principal, 'token')?.namespace !== search.scope.id) return [];
+  const [owner] = matchToken(search, readTokenRecord(getScanState(search.runtime, clusterMounts.token), lease.tokenId));
+  // The lease of a batch token belongs to the token's parent.
+  return [owner?.principals[0] === principal ? owner : match];
+}
+
+function matchCredential({ runtime, scope }: Search, kind: Match['kind'], name: string, links: readonly Link[]): Match {
+  const principals = links.slice(-1).map(({ principal }) => principal);
+  return { kind, name, entity: findHolder(runtime, scope, links).entity, token: undefined, links, principals };
+}
+
+/** Minting records nothing, so a SPIFFE ID without a login could be a typing error, and needs its prefix. */
+function findSpiffeId(search: Search): readonly Match[] {
+  const { scope, text, spelling } = search;
+  if (!/^spiffe:\/\/[\w.-]+\/[\w./-]+$/.test(text)) return [];
+  const owners = listAuthMounts(search).flatMap((mount) => findAliasOwner(search, mount, text) ?? []);
+  if (owners.length === 0 && spelling === undefined) return [];
+  const ids = new Set(owners.map(({ id }) => derivePrincipal(scope.id, 'entity', id)));
+  const principals = [derivePrincipal(scope.id, 'login', text), ...ids];
+  return [{ kind: 'spiffe-id', name: `spiffe-id:${text}`, entity: owners[0], token: undefined, links: [], principals }];
+}
+
+function findCertificates(search: Search): readonly Match[] {
+  return listCredentialMounts(search.runtime, search.scope.id).flatMap(({ view: mount, store }) => {
+    const serial = normalizeSerial(removePrefix(search.text, mount.path));
+    const found = store.findCertificate?.({ state: getScanState(search.runtime, mount.id), mount }, serial);
+    return found ? [matchCredential(search, 'certificate', `certificate:${mount.path}${found.id}`, found.links)] : [];
+  });
+}
+
+async function findSecretIds(search: Search): Promise<readonly Match[]> {
+  const matches: Match[] = [];
+  for (const { mount, prefix, text } of listSecretIdNames(search))
+    for await (const { stored } of scanMount(search.runtime, search.call, search.scope, mount)) {
+      if (!isAccessor({ ...search, text }, stored.id)) continue;
+      const entity = findAliasOwner(search, mount.view, stored.login?.aliasName ?? '');
+      matches.push({ ...matchCredential(search, 'secret-id', prefix + stored.id, stored.links), entity });
+    }
+  return matches;
+}
+
+/** Finds a principal that no longer exists, such as a revoked token, in the links of the credentials that derive from it. */
+async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]> {
+  const { scope, text, spelling } = search;
+  const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy' | 'principals'>>();
+  const add = (foundBy: Spelling, kind: Match['kind'], name: string, ...principals: [string, ...string[]]): void => {
+    if ((spelling ?? foundBy) === foundBy) candidates.set(principals[0], { foundBy, kind, name, principals });
+  };
+  const accessor = deriveAccessor(Secret.fromText(text));
+  add('token', 'token', `accessor:${accessor}`, derivePrincipal(scope.id, 'token', accessor));
+  add('accessor', 'token', `accessor:${text}`, derivePrincipal(scope.id, 'token', text));
+  add('entity', 'entity', `entity:${text}`, derivePrincipal(scope.id, 'entity', text));
+  if (text.startsWith('spiffe://'))
+    add('spiffe-id', 'spiffe-id', `spiffe-id:${text}`, derivePrincipal(scope.id, 'login', text));
+  for (const { mount, name } of listLoginNames(search))
+    add(
+      'login',
+      'login',
+      `login:${removePrefix(mount.path, 'auth/')}${removeAuthPath(text, mount)}`,
+      deriveLoginPrincipal(mount, name),
+      deriveLoginPathPrincipal(mount, name),
+    );
+  for (const { mount, prefix, text: id } of listSecretIdNames(search))
+    add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));
+  const found: ResolvedPrincipal[] = [];
+  for await (const links of scanLinks(search))
+    for (const [at, { principal }] of links.entries()) {
+      const candidate = candidates.get(principal);
+      if (candidate === undefined) continue;
+      candidates.delete(principal);
+      const match = matchCredential(search, candidate.kind, candidate.name, links.slice(0, at + 1));
+      found.push({ ...match, ...candidate, entity: candidate.kind === 'token' ? match.entity : undefined });
+    }
+  return found;
+}
+
+async function* scanLinks({ runtime, call, scope }: Search): AsyncGenerator<readonly Link[]> {
+  for await (const { links } of scanCredentials(runtime, call, scope)) yield links;
+  for await (const { service } of scanServices(runtime, call, scope)) yield* [service.placeLinks, service.authorLinks];
+}
+
+type AuthMount = Pick<MountView, 'id' | 'namespace' | 'accessor' | 'path'> & { readonly kind: string };
+
+function listAuthMounts({ runtime, scope }: Search): readonly AuthMount[] {
+  return [tokenMountRecord, ...readMountTable(getRoutingState(runtime, scope.mounts)).mounts]
+    .filter((mount) => getMountClass(mount) === 'auth')
+    .map((mount) => ({ ...mount, id: MountId(mount.id), namespace: scope.id }));
+}
+
+/** Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. After a mount, `NAME` may be an AppRole. */
+function listLoginNames(search: Search): readonly { readonly mount: AuthMount; readonly name: string }[] {
+  if (search.text.startsWith('spiffe://')) return [];
+  return listAuthMounts(search).map((mount) => {
+    const name = removeAuthPath(search.text, mount);
+    const mayBeRole = mount.kind === 'approle' && name !== search.text && /^[\w.-]{1,512}$/.test(name);
+    return {
+      mount,
+      name: (mayBeRole ? appRoles.find(getScanState(search.runtime, mount.id), name)?.roleId : undefined) ?? name,
+    };
+  });
+}
+
+function listSecretIdNames({ runtime, scope, text }: Search) {
+  return listCredentialMounts(runtime, scope.id)
+    .filter(({ view }) => getMountClass(view) === 'auth')
+    .map((mount) => ({
+      mount,
+      prefix: `secret-id:${removePrefix(mount.view.path, 'auth/')}`,
+      text: removeAuthPath(text, mount.view),
+    }));
+}
+
+function findAliasOwner(
+  { runtime, scope }: Search,
+  { accessor }: Pick<AuthMount, 'accessor'>,
+  name: string,
+): Entity | undefined {
+  const state = getScanState(runtime, scope.mounts.identity);
+  const alias = findAliasByName(state, { mountAccessor: accessor, name, isGroupAlias: false });
+  // SPIFFE IDs are case-sensitive.
+  if (alias === undefined || (name.startsWith('spiffe://') && alias.name !== name)) return undefined;
+  return readEntity(state, alias.ownerId);
+}
+
+/** A tenant may not use hashes: it could import accessors of its choice, and so test guesses for any audited value. */
+function isAuditHash({ call, scope, text }: Search): boolean {
+  return text.startsWith('hmac-sha256:') && (scope.id === rootNamespace || call.caller?.isRoot === true);
+}
+
+function isAccessor(search: Search, accessor: string): boolean {
+  return search.text === (isAuditHash(search) ? search.runtime.audit.fingerprint(accessor) : accessor);
+}
+
+function removeAuthPath(text: string, { path }: Pick<AuthMount, 'path'>): string {
+  return removePrefix(text, text.startsWith(path) ? path : removePrefix(path, 'auth/'));
+}
+
+function removePrefix(text: string, prefix: string): string {
+  return text.startsWith(prefix) ? text.slice(prefix.length) : text;
+}

@@ -1,0 +1,197 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { RaftTimings } from '@lockstep/core/clocks/timings';
+import { isObject } from '@lockstep/contract/fields';
+import type { PluginFile } from '@lockstep/contract/plugin-file';
+import type { Secret } from '@lockstep/contract/secret';
+import type { NodeId } from '@lockstep/contract/ids';
+import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
+import type { AuditApiRestrictions } from '../../features/audit/audit-config.ts';
+import { parseConfig } from '../../config-reader.ts';
+import { readConfigFile } from './config-file.ts';
+import {
+  createDevModeAndDataDirSchema,
+  createDynamicMembershipSchema,
+  createStaticMembershipSchema,
+} from './config-schema.ts';
+import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
+import type { TracesConfig } from '../../telemetry/tracing/traces.ts';
+import type { DiskConfig } from '../../disk/node-disk.ts';
+import type { ProxyConfig } from '../../listeners/connection-tracker.ts';
+import { type LogConfig, type LogFlags, readLogOverrides } from '../../telemetry/log-config.ts';
+import type { AuditDeviceConfig } from '../../features/audit/prepare-device.ts';
+import type { Pkcs11Config } from './pkcs11-config.ts';
+
+/** Absolute paths of PEM files. The files of `chain` are concatenated, leaf first. */
+export interface TlsFiles {
+  readonly chain: readonly string[];
+  readonly key: string;
+}
+
+export interface ListenerTls {
+  readonly certPem: string;
+  readonly keyPem: string;
+  /** Files from which the listener reloads the certificate and key. */
+  readonly files?: TlsFiles;
+}
+
+export interface ListenerConfig {
+  readonly host: string;
+  readonly port: number;
+  /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
+  readonly tls: ListenerTls | undefined;
+  readonly proxy?: ProxyConfig;
+  /** True if `tls_min_version` is `tls13`. The gRPC listener always requires TLS 1.3. */
+  readonly requiresTls13?: boolean;
+  /** `tls_key_exchange_preferences` as an OpenSSL group list. Undefined keeps the host's groups. */
+  readonly keyExchangeGroups?: string | undefined;
+  /**
+   * Whether generate-root works without a token on this HTTP listener. The inverse of the
+   * `disable_unauthed_generate_root_endpoints` setting.
+   */
+  readonly allowsUnauthenticatedGenerateRoot?: boolean;
+}
+
+export interface MemberConfig {
+  readonly id: NodeId;
+  readonly name: string;
+  readonly peerAddress: string;
+  /** SHA-256 of the member's public key (SubjectPublicKeyInfo), hex. */
+  readonly pin: string;
+  /** URL of the member's HTTP listener: `https://host:port`. */
+  readonly apiAddress: string;
+  /** `host:port` of the member's gRPC listener, or empty if not configured. */
+  readonly grpcAddress: string;
+}
+
+/** The Kubernetes ConfigMap in which the leader publishes the CA certificate for clients. */
+export interface CaConfigMap {
+  readonly name: string;
+  /** PEM file to publish. Undefined means the cluster CA. */
+  readonly caFile: string | undefined;
+}
+
+/** A node's validated configuration. */
+export interface NodeConfig {
+  /**
+   * If set, requests without one of these tokens are denied, even on public paths. Used by nodes embedded in a CLI
+   * command; never read from a file.
+   */
+  readonly onlyTokens?: readonly Secret[];
+  readonly clusterId: string;
+  readonly node: { readonly id: NodeId; readonly name: string };
+  /** See docs/operations/regions.md. */
+  readonly region?: string | undefined;
+  /** The region that becomes the primary if the cluster names none. */
+  readonly initialPrimaryRegion?: string | undefined;
+  readonly dataDirectory: string;
+  readonly disk: DiskConfig;
+  /** Undefined means the default timings. */
+  readonly raftTimings?: RaftTimings;
+  readonly http: ListenerConfig;
+  readonly grpc: ListenerConfig;
+  readonly peer: {
+    readonly host: string;
+    readonly port: number;
+    readonly certPem: string;
+    readonly keyPem: string;
+  };
+  /** The initial members, including this node. For a joining node, the peers that it initially knows. */
+  readonly members: readonly MemberConfig[];
+  readonly isJoining: boolean;
+  /**
+   * Random id of the data directory, which lets peers detect a replaced disk. If undefined, it is generated when the
+   * Raft log is created.
+   */
+  readonly incarnation: number | undefined;
+  /** Host names and IP addresses for the node's certificate, in addition to the advertised ones. */
+  readonly certificateNames?: readonly string[] | undefined;
+  readonly caConfigMap?: CaConfigMap | undefined;
+  /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
+  readonly autoJoin?: AutoJoinConfig | undefined;
+  /**
+   * Whether the node initializes the cluster automatically. If so, `sys/init` is disabled, so that no client can call
+   * it first and obtain the root token.
+   */
+  readonly initialisesItself?: boolean;
+  /** Seals for auto-unseal. Empty if operators unseal the node manually. */
+  readonly seals: readonly ConfiguredSeal[];
+  readonly audit: readonly AuditDeviceConfig[];
+  /** Restrictions on audit devices enabled through the API. If undefined, none can be enabled. */
+  readonly auditBounds?: AuditApiRestrictions | undefined;
+  /** SHA-256 (hex) of an optional bearer token that can read `sys/metrics` on this node even while it is sealed. */
+  readonly metricsTokenHash: string | undefined;
+  /** Whether to serve the web console under /ui/. */
+  readonly hasConsole: boolean;
+  /** Number of threads that serve the listeners. If undefined, `chooseWorkerCount` decides. */
+  readonly requestWorkers?: number | undefined;
+  readonly isDev: boolean;
+  /** Environment variables that describe the node's Kubernetes pod. */
+  readonly environment: { readonly [name: string]: string | undefined };
+  readonly log?: LogConfig;
+  /** Trace export settings. Undefined disables tracing. */
+  readonly traces?: TracesConfig | undefined;
+  /** External database plugins declared in the configuration; see docs/engines/database-plugins.md. */
+  readonly databasePlugins: readonly PluginFile[];
+  /** Directory of the plugin catalog's files. If undefined, this node starts no catalog plugins. */
+  readonly pluginDirectory: string | undefined;
+  readonly pkcs11: Pkcs11Config;
+}
+
+/**
+ * Configuration of a node without a static member list. The node stores its identity in its data directory when it
+ * bootstraps or joins a cluster.
+ */
+export interface DynamicMembershipConfig
+  extends Omit<NodeConfig, 'clusterId' | 'node' | 'http' | 'grpc' | 'peer' | 'members' | 'isJoining' | 'incarnation'> {
+  readonly name: string;
+  /** Listeners without their own TLS settings use the node's certificate. */
+  readonly http: DynamicMemberListenerConfig;
+  readonly grpc: DynamicMemberListenerConfig;
+  readonly peer: { readonly host: string; readonly port: number };
+  /** Addresses advertised to peers and clients. */
+  readonly advertised: { readonly peer: string; readonly api: string; readonly grpc: string };
+  readonly joinTokenFile: string | undefined;
+}
+
+export interface DynamicMemberListenerConfig extends Omit<ListenerConfig, 'tls'> {
+  readonly tls: ListenerConfig['tls'] | 'node-certificate';
+}
+
+/** The path of a JSON or YAML file, or a node configuration already parsed from another file. */
+export type ConfigSource = string | { readonly file: string; readonly content: unknown };
+
+export type StartConfig =
+  | { readonly kind: 'configured'; readonly config: NodeConfig }
+  | { readonly kind: 'dynamic'; readonly config: DynamicMembershipConfig };
+
+/** Reads the configuration of a node with a static member list. */
+export function readConfig(file: string): NodeConfig {
+  const start = readStartConfig(file);
+  if (start.kind === 'configured') return start.config;
+  throw new LockstepError('invalid-input', `${file}: members must be a list`);
+}
+
+/**
+ * Reads a node's configuration. Relative paths are resolved against the file, and `overrides` take precedence.
+ *
+ * @throws {LockstepError} `invalid-input` naming the unknown key or invalid value.
+ */
+export function readStartConfig(
+  source: ConfigSource,
+  overrides: { readonly joinTokenFile?: string | undefined } = {},
+): StartConfig {
+  const { file, content } = typeof source === 'string' ? { file: source, content: readConfigFile(source) } : source;
+  const context = parseConfig(createDevModeAndDataDirSchema(file, process.env), content, file);
+  if (!isObject(content) || content['members'] === undefined) {
+    const config = parseConfig(createDynamicMembershipSchema(context), content, file);
+    return { kind: 'dynamic', config: { ...config, joinTokenFile: overrides.joinTokenFile ?? config.joinTokenFile } };
+  }
+  if (overrides.joinTokenFile !== undefined)
+    throw new LockstepError('invalid-input', `${file}: members must not be given where the node is to join by a token`);
+  return { kind: 'configured', config: parseConfig(createStaticMembershipSchema(context), content, file) };
+}
+
+/** Reads the log settings that take precedence over the configuration file. */
+export function readLogFlagsAndEnvironment(flags: LogFlags): LogConfig {
+  return readLogOverrides(flags, process.env);
+}

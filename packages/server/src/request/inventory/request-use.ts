@@ -1,0 +1,51 @@
+import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
+import type { EncodedDecision, SecretRevision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { AdmittedRequest } from '../admitted-request.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
+import { getRoutingState } from '../scope.ts';
+import type { UseObserver } from './use-recorder.ts';
+
+/** Records the use of an engine's route, unless the route is public and so needs no policy. */
+export function recordRequestUse(
+  { uses }: UseObserver,
+  { token, caller, scope, route, target, capability, call, mountsUnchanged }: AdmittedRequest,
+  { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
+): void {
+  if (route.isPublic || token === undefined) return;
+  const usedSudo = route.needsSudo || caller?.hasUsedSudo === true;
+  const address = call.from?.address ?? '';
+  uses.record(
+    { token, scope, target, capability, nowMs: call.now, address, usedSudo, isMissing, revision },
+    mountsUnchanged.kind === 'unchanged' ? mountsUnchanged.version : undefined,
+  );
+}
+
+/** Records the failures that count as uses: a 404, on which a client may depend, and a write that may have been applied. */
+export function recordFailedRequestUse(runtime: UseObserver, admitted: AdmittedRequest, error: unknown): void {
+  if (error instanceof LockstepError && (error.code === 'not-found' || error.code === 'outcome-unknown'))
+    recordRequestUse(runtime, admitted, { isMissing: error.code === 'not-found' });
+}
+
+/** Records that a login has used its role and its credential. */
+export function recordLoginUse(
+  runtime: UseObserver & StateReader,
+  { scope, call }: AdmittedRequest,
+  { login, builtIn }: EncodedDecision,
+  token: IssuedToken,
+): void {
+  const mount = readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(token.loginMount);
+  if (mount === undefined) return;
+  runtime.uses.record({
+    token,
+    scope,
+    target: { path: `${mount.path}login` },
+    capability: 'login',
+    nowMs: call.now,
+    address: call.from?.address ?? '',
+    detail: login?.credentialAccessor,
+    // A login that awaits its second factor does not keep the accessor.
+    isMerged: builtIn?.kind === 'validate-mfa' && mount.kind === 'approle',
+  });
+}

@@ -1,0 +1,150 @@
+import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
+import type { SecretRevision } from '@lockstep/contract/engine';
+import { mountsKey } from '@lockstep/engine-system/keys';
+import { createGap, type GapReason } from '../../apply/inventory/coverage.ts';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { recentUseUnitsMax, useRepeatWindowMs, usesFactVersion } from '../../apply/inventory/limits.ts';
+import { countCallerUnits, countUnits, countUseUnits, isNewerRevision } from '../../apply/inventory/records.ts';
+import { requestDeadlineMsMax } from '../../limits.ts';
+import type { StateReader } from '../runtime-interfaces.ts';
+import { getRoutingState, getTenantId, type Scope } from '../scope.ts';
+import { identifyCaller } from './identify-caller.ts';
+import { copyText, type ObservedUse, toStoredUse } from './observed-use.ts';
+import type { UseQueue } from './use-queue.ts';
+
+type RecorderRuntime = Pick<StateReader, 'state' | 'time' | 'factVersion' | 'restoredIndex'>;
+
+/** The part of a `Runtime` that records uses. */
+export interface UseObserver {
+  readonly uses: UseRecorder;
+}
+
+interface RecentCaller {
+  readonly caller: UseCaller;
+  readonly units: number;
+  /** The caller's recent uses by namespace, and then by path and detail. */
+  readonly namespaces: Map<string, { readonly mountsVersion: number; readonly paths: Map<string, RecentUse> }>;
+}
+
+interface RecentUse {
+  readonly capability: string;
+  readonly flags: number;
+  revision: SecretRevision | undefined;
+  /** Another use of the same path. */
+  readonly next: RecentUse | undefined;
+}
+
+/**
+ * Queues the uses of one thread, and ignores their repetitions for up to `useRepeatWindowMs`. A repetition costs only a few
+ * map lookups. Forgetting a use is always safe, because the node compares each queued use with the state.
+ */
+export class UseRecorder {
+  readonly queue: UseQueue;
+  readonly #runtime: RecorderRuntime;
+  #byToken = new Map<
+    string,
+    { readonly accessor: string; readonly createdMs: number; readonly recent: RecentCaller }
+  >();
+  #byCaller = new Map<string, RecentCaller>();
+  #units = 0;
+  /** Time of the oldest remembered use. */
+  #sinceMs = 0;
+  #restoredIndex = 0;
+
+  constructor(runtime: RecorderRuntime, queue: UseQueue) {
+    this.#runtime = runtime;
+    this.queue = queue;
+  }
+
+  /**
+   * Records a use in the background.
+   *
+   * @param mountsVersion - Version of the namespace's mount table, if the caller has read it already.
+   */
+  record(observed: ObservedUse, mountsVersion: number = this.#readMountsVersion(observed.scope)): void {
+    const { scope, target, capability, detail, revision } = observed;
+    this.#expire(observed.nowMs);
+    const recent = this.#findCaller(observed);
+    if (recent === undefined) return;
+    let namespace = recent.namespaces.get(scope.id);
+    // After a change of the mount table, a path may belong to another mount.
+    if (namespace?.mountsVersion !== mountsVersion) {
+      namespace = { mountsVersion, paths: new Map() };
+      recent.namespaces.set(scope.id, namespace);
+    }
+    const key = detail === undefined ? target.path : `${detail} ${target.path}`;
+    const flags = (observed.usedSudo ? 1 : 0) + (observed.isMissing ? 2 : 0) + (observed.isMerged ? 4 : 0);
+    const first = namespace.paths.get(key);
+    let known = first;
+    while (known !== undefined && (known.capability !== capability || known.flags !== flags)) known = known.next;
+    if (known !== undefined && !isNewerRevision(revision, known.revision)) return;
+    const use = toStoredUse(this.#runtime, observed);
+    this.queue.add({
+      caller: recent.caller,
+      tenant: getTenantId(scope),
+      use,
+      units: recent.units + countUseUnits(use) - 1,
+    });
+    if (known === undefined) namespace.paths.set(copyText(key), { capability, flags, revision, next: first });
+    else known.revision = revision;
+    this.#units += countUnits(key.length);
+  }
+
+  /** Records that uses of a namespace's tenant are unknown around the cluster time `nowMs`. */
+  recordGap(scope: Scope, reason: GapReason, nowMs: number): void {
+    if (this.#runtime.factVersion < usesFactVersion) return;
+    const fromMs = nowMs + this.#runtime.time.offsetMs;
+    this.queue.addGap({ tenant: getTenantId(scope), gap: createGap(reason, fromMs, fromMs + useRepeatWindowMs) });
+  }
+
+  /** Forgets the recent uses. */
+  clear(): void {
+    this.#byToken = new Map();
+    this.#byCaller = new Map();
+    this.#units = 0;
+  }
+
+  #expire(nowMs: number): void {
+    const { restoredIndex } = this.#runtime;
+    const ageMs = nowMs - this.#sinceMs;
+    // A slow request has an earlier time. A still earlier one shows a rewind.
+    const isCurrent = ageMs < useRepeatWindowMs && ageMs > -requestDeadlineMsMax;
+    if (isCurrent && restoredIndex === this.#restoredIndex && this.#units < recentUseUnitsMax) {
+      if (ageMs < 0) this.#sinceMs = nowMs;
+      return;
+    }
+    this.clear();
+    this.#sinceMs = nowMs;
+    this.#restoredIndex = restoredIndex;
+  }
+
+  /** Returns undefined until the upgrade is finished. Only a restore lowers the fact version again. */
+  #findCaller({ token, capability }: ObservedUse): RecentCaller | undefined {
+    const { id, accessor, createdMs } = token;
+    const cached = this.#byToken.get(id);
+    // An operator can create a token with the value, and so the ID, of a revoked one.
+    if (cached?.accessor === accessor && cached.createdMs === createdMs) return cached.recent;
+    if (this.#runtime.factVersion < usesFactVersion) return undefined;
+    const recent = this.#identify(token);
+    // A webhook has no token, and a new token may never reach this thread.
+    if (id === '' || capability === 'login') return recent;
+    this.#byToken.set(id, { accessor, createdMs, recent });
+    this.#units += 1;
+    return recent;
+  }
+
+  #identify(token: IssuedToken): RecentCaller {
+    const caller = identifyCaller(token);
+    const known = this.#byCaller.get(caller.id);
+    if (known !== undefined) return known;
+    const recent = { caller, units: countCallerUnits(caller), namespaces: new Map() };
+    this.#byCaller.set(caller.id, recent);
+    // The caller's maps take about as much memory as two uses.
+    this.#units += recent.units + 2;
+    return recent;
+  }
+
+  #readMountsVersion({ mounts }: Scope): number {
+    return getRoutingState(this.#runtime, mounts).version(mountsKey);
+  }
+}
