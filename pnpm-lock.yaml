@@ -297,25 +297,25 @@ importers:
       '@lockstep/net':
         specifier: workspace:*
         version: link:../net
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../service
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
-      '@lockstep/yaml':
-        specifier: workspace:*
-        version: link:../yaml
       jose:
         specifier: 'catalog:'
         version: 6.3.1
       liquidjs:
         specifier: 'catalog:'
         version: 10.31.1
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
     devDependencies:
       dotenv:
         specifier: 'catalog:'
         version: 18.0.10
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
     optionalDependencies:
       '@aws-sdk/client-sts':
         specifier: 'catalog:'
@@ -450,6 +450,9 @@ importers:
         specifier: workspace:*
         version: link:../../test
     optionalDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 'catalog:'
+        version: 3.1183.0
       '@aws-sdk/client-sts':
         specifier: 'catalog:'
         version: 3.1183.0
@@ -910,22 +913,24 @@ importers:
       protobufjs:
         specifier: 'catalog:'
         version: 8.8.1
-    optionalDependencies:
-      '@aws-sdk/client-s3':
-        specifier: 'catalog:'
-        version: 3.1183.0
 
   packages/service:
     dependencies:
-      '@lockstep/agent':
-        specifier: workspace:*
-        version: link:../agent
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
+      '@lockstep/yaml':
+        specifier: workspace:*
+        version: link:../yaml
+      liquidjs:
+        specifier: 'catalog:'
+        version: 10.31.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
   packages/spiffe:
     dependencies:
@@ -1127,10 +1132,6 @@ packages:
 
   '@aws-sdk/client-sts@3.1183.0':
     resolution: {integrity: sha512-upMg6sWtMhxCeAImDWBx68RdktAfYXE/X9tUgDI+mJ/IsyJZNUPgQTpnHclTApoWTUB/EiWKLw4BTDK+l6+Ziw==}
-    engines: {node: '>=20.0.0'}
-
-  '@aws-sdk/core@3.982.0':
-    resolution: {integrity: sha512-Y6n7BaJCmWFsu/4iREXFi4mfoBWzSB2l0+pmRprY2zAaVggTFkBK8xAby96QEEetl8CKG5EJH0MaDd6Q8h+jAA==}
     engines: {node: '>=20.0.0'}
 
   '@aws-sdk/core@3.982.2':
@@ -2031,10 +2032,6 @@ packages:
   '@sindresorhus/is@4.6.0':
     resolution: {integrity: sha512-t09vSN3MdfsyCHoFcTRCH/iUtG7OJ0CsjzB8cjAmKc/va/kIgeDI/TxsigdncE/4be734m0cvIYwNaV4i2XqAw==}
     engines: {node: '>=10'}
-
-  '@smithy/core@3.43.1':
-    resolution: {integrity: sha512-+nMffLRXiUz+LBS4GpzNJs77RsxPdrLIy7YP02+egIDg7Xjqxi8DcVmkeINg58Ew0yvD5VFdLuX3vx0R6IE8UA==}
-    engines: {node: '>=18.0.0'}
 
   '@smithy/core@3.43.3':
     resolution: {integrity: sha512-rCI4izVySauHo8TDsINIL/iaNoobsAG3jDJC+7+vDv7z1m5RCDaVR7kD5LbACVAG6f2Q62O6D5YOPYQsIUputw==}
@@ -4059,12 +4056,12 @@ snapshots:
   '@aws-sdk/client-s3@3.1183.0':
     dependencies:
       '@aws-sdk/checksums': 3.1003.0
-      '@aws-sdk/core': 3.982.0
+      '@aws-sdk/core': 3.982.2
       '@aws-sdk/credential-provider-node': 3.973.0
       '@aws-sdk/middleware-sdk-s3': 3.972.98
       '@aws-sdk/signature-v4-multi-region': 3.996.53
       '@aws-sdk/types': 3.975.2
-      '@smithy/core': 3.43.1
+      '@smithy/core': 3.43.3
       '@smithy/fetch-http-handler': 5.8.1
       '@smithy/node-http-handler': 4.14.2
       '@smithy/types': 4.21.0
@@ -4082,18 +4079,6 @@ snapshots:
       '@smithy/node-http-handler': 4.14.2
       '@smithy/types': 4.21.0
       tslib: 2.9.1
-
-  '@aws-sdk/core@3.982.0':
-    dependencies:
-      '@aws-sdk/types': 3.975.2
-      '@aws-sdk/xml-builder': 3.972.45
-      '@aws/lambda-invoke-store': 0.3.0
-      '@smithy/core': 3.43.1
-      '@smithy/signature-v4': 5.7.6
-      '@smithy/types': 4.21.0
-      bowser: 2.15.1
-      tslib: 2.9.1
-    optional: true
 
   '@aws-sdk/core@3.982.2':
     dependencies:
@@ -4963,12 +4948,6 @@ snapshots:
   '@rolldown/pluginutils@1.1.1': {}
 
   '@sindresorhus/is@4.6.0': {}
-
-  '@smithy/core@3.43.1':
-    dependencies:
-      '@smithy/types': 4.21.0
-      tslib: 2.9.1
-    optional: true
 
   '@smithy/core@3.43.3':
     dependencies:

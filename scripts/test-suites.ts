@@ -44,7 +44,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Redis accounts cannot authenticate with a certificate.
   'packages/engine-database/src/tls.external.test.ts': 1,
   // CI does not install SeaweedFS. The same tests run against moto.
-  'packages/server/src/features/snapshots/stores/backup-store.external.test.ts': 2,
+  'packages/cli/src/snapshots/stores/backup-store.external.test.ts': 2,
   // CI does not install the OpenTelemetry Collector.
   'test/integration/telemetry/traces.external.test.ts': 1,
   // An npm registry mirror may not support `npm audit`.

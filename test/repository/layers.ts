@@ -70,17 +70,8 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   storage: ['contract', 'core', 'seal'],
 
-  // Service definitions. They are parsed by the agent's own code, so the server accepts only what an agent can deliver.
-  service: [
-    'agent/config/parse-files',
-    'agent/config/setting',
-    'agent/workload/limits',
-    'agent/files/file-spec',
-    'agent/format/reserved-variables',
-    'agent/format/variables',
-    'contract',
-    'policy',
-  ],
+  // Service definitions. The agent uses the same parser, so the server accepts only what an agent can deliver.
+  service: ['contract', 'policy', 'yaml'],
 
   // The server assembles the other packages into a node.
   server: [
@@ -117,6 +108,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/service-reports',
     'contract/wire',
     'net/list-verb',
+    'service',
     'x509/der',
     'x509/general-names',
     'x509/hostile-keys.fixture',
@@ -126,7 +118,6 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'x509/sign-der',
     'x509/untrusted-key',
     'x509/write-csr',
-    'yaml',
   ],
   // The importer reads the engines' declarations of secret and unsupported fields from the server.
   importer: ['client', 'contract', 'policy', 'server/engines', 'x509', 'test'],
@@ -145,6 +136,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/json',
     'contract/lockout',
     'contract/mount-type',
+    'contract/optional-package',
     'contract/plugin-file',
     'contract/policy-name',
     'contract/secret',

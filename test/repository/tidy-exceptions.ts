@@ -158,7 +158,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
-    path: 'packages/agent/src/templates/parse-template.ts',
+    path: 'packages/service/src/delivery/parse-template.ts',
     because: "only a subclass of LiquidJS's parser sees every tag",
   },
   {

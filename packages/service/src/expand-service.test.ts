@@ -1,5 +1,5 @@
-import { parseFiles } from '@lockstep/agent/config/parse-files';
-import { parseSettings } from '@lockstep/agent/config/setting';
+import { parseFiles } from './delivery/parse-files.ts';
+import { parseSettings } from './delivery/setting.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import { compilePolicy } from '@lockstep/policy/compile';

@@ -1,5 +1,5 @@
 // Resolves the paths of a definition to the requests that an agent sends for them.
-import type { CertificateRequest } from '@lockstep/agent/files/file-spec';
+import type { CertificateRequest } from './delivery/file-spec.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { needsMax } from './limits.ts';
 import type { DeclaredSource, ParsedService } from './parse-definition.ts';

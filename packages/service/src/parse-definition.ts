@@ -1,10 +1,10 @@
 // Validates a definition without looking at a cluster. Its values end up in policies and roles, so each has a strict syntax.
-import { fileKeys, parseFiles } from '@lockstep/agent/config/parse-files';
-import { ConfigError, parseSettings, type Setting, SettingError } from '@lockstep/agent/config/setting';
-import { untrustedCertificatesMax } from '@lockstep/agent/workload/limits';
-import type { CertificateRequest, FileSource, FileSpec } from '@lockstep/agent/files/file-spec';
-import { isReservedVariable } from '@lockstep/agent/format/reserved-variables';
-import { variableNamePattern } from '@lockstep/agent/format/variables';
+import { fileKeys, parseFiles } from './delivery/parse-files.ts';
+import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
+import { untrustedCertificatesMax } from './delivery/limits.ts';
+import type { CertificateRequest, FileSource, FileSpec } from './delivery/file-spec.ts';
+import { isReservedVariable } from './delivery/reserved-variables.ts';
+import { variableNamePattern } from './delivery/shell-syntax.ts';
 import type { ServiceDefinition, ServiceFile } from '@lockstep/contract/service-reports';
 import { definitionBytesMax, entriesMax, peersMax, variableNameLengthMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';

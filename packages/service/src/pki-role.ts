@@ -1,6 +1,6 @@
 // Narrows a PKI role to the names that a service declares.
 import { isIP } from 'node:net';
-import { type KeyType, keyTypes } from '@lockstep/agent/files/file-spec';
+import { type KeyType, keyTypes } from './delivery/file-spec.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { CertificateNeed } from './needs.ts';
 

@@ -1,5 +1,5 @@
 // Parses the place of a service and the places of an owner record, and compares them.
-import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/agent/config/setting';
+import { ConfigError, parseJsonSettings, type Setting } from './delivery/setting.ts';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { ServicePlace } from '@lockstep/contract/service-reports';
 import { ownerPlacesBytesMax } from './limits.ts';

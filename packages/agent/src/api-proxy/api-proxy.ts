@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { type HttpRelay, openHttpRelay } from '@lockstep/client/http-relay';
-import { builtInNames } from '../files/file-spec.ts';
+import { builtInNames } from '@lockstep/service/delivery/file-spec';
 import { listenInDirectory } from '../listen-in-directory.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { ApiProxySpec } from '../workload/options.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { CertificateRequest } from '../files/file-spec.ts';
+import type { CertificateRequest } from '@lockstep/service/delivery/file-spec';
 import { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { requestCertificate } from './pki-certificate.ts';

@@ -10,7 +10,7 @@ import * as oids from '@lockstep/x509/oids';
 import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
-import type { CertificateRequest } from '../files/file-spec.ts';
+import type { CertificateRequest } from '@lockstep/service/delivery/file-spec';
 import type { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
-import type { Setting } from './setting.ts';
+import type { Setting } from '@lockstep/service/delivery/setting';
 
 export interface Account {
   readonly access: DirectoryAccess;

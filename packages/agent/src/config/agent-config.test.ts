@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { buildLoginFields, getLoginPath } from '../login/login-methods.ts';
 import { type AgentConfig, agentKeys, readAgentConfig } from './agent-config.ts';
-import { fileKeys } from './parse-files.ts';
+import { fileKeys } from '@lockstep/service/delivery/parse-files';
 import { loginKeys } from './parse-login.ts';
 import { apiProxyKeys, spiffeKeys, workloadKeys } from './parse-workloads.ts';
 

@@ -6,7 +6,7 @@ import type { LoginMethod } from '../login/login-methods.ts';
 import { describeError } from '../workload/item-health.ts';
 import { parseLogin } from './parse-login.ts';
 import { type AgentWorkloads, listServices, parseWorkloads } from './parse-workloads.ts';
-import { ConfigError, parseSettings, type Setting } from './setting.ts';
+import { ConfigError, parseSettings, type Setting } from '@lockstep/service/delivery/setting';
 
 /** The settings that apply to the whole agent. They change only with a restart. */
 export interface AgentSettings {

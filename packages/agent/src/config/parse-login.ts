@@ -1,7 +1,7 @@
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { type LoginMethod, type ReadCredential, readCredentialFile } from '../login/login-methods.ts';
 import { serviceAccountTokenFile } from '../login/pod-token.ts';
-import type { Setting } from './setting.ts';
+import type { Setting } from '@lockstep/service/delivery/setting';
 
 export const loginKeys = {
   approle: ['mount', 'role_id', 'role_id_file', 'secret_id_file', 'secret_id_response_wrapping_path'],

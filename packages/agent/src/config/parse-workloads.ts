@@ -2,8 +2,8 @@ import { workloadsPerAgentMax } from '../limits.ts';
 import type { ApiProxySpec, ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
 import { workloadNamePattern, workloadNameRule } from '../workload/workload-name.ts';
 import { type Account, findServiceAccount, parseAccount } from './accounts.ts';
-import { parseFiles } from './parse-files.ts';
-import { parseJsonSettings, type Setting } from './setting.ts';
+import { parseFiles } from '@lockstep/service/delivery/parse-files';
+import { parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
 
 export const workloadKeys: readonly string[] = [
   'user',

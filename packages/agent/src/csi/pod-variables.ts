@@ -1,6 +1,6 @@
 // All pods of a StatefulSet have the same attributes, so a certificate's names may have variables. Their syntax is that of
 // cert-manager's CSI driver. They grant nothing: the PKI role decides which names a pod gets.
-import type { FileSource, FileSpec } from '../files/file-spec.ts';
+import type { FileSource, FileSpec } from '@lockstep/service/delivery/file-spec';
 
 /**
  * Replaces `${POD_NAME}` and `${POD_NAMESPACE}` in the names of a file's certificates.

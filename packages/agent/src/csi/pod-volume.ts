@@ -9,7 +9,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Secret } from '@lockstep/contract/secret';
-import type { FileSpec } from '../files/file-spec.ts';
+import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import { type ServiceOptions, startService } from '../service/service.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { ServiceSpec, Workload, WorkloadStatus } from '../workload/options.ts';

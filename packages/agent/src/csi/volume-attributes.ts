@@ -1,8 +1,8 @@
 // Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So they
 // select only what the pod's own token reads: no address, auth method, command, local path or `{{workload.…}}` value.
 import { status } from '@grpc/grpc-js';
-import { parseFiles, requireFewCertificates } from '../config/parse-files.ts';
-import { ConfigError, parseSettings } from '../config/setting.ts';
+import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
+import { ConfigError, parseSettings } from '@lockstep/service/delivery/setting';
 import { StatusError } from '../grpc-methods.ts';
 import { getLoginRole } from '../service/read-definition.ts';
 import type { ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';

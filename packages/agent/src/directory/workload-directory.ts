@@ -15,7 +15,7 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { isValidFileName } from '../files/file-spec.ts';
+import { isValidFileName } from '@lockstep/service/delivery/file-spec';
 import { hasErrorCode, OpenDirectory } from './open-directory.ts';
 
 /** Who can read a directory besides the agent. Use `everyone` only below a parent that others cannot enter. */

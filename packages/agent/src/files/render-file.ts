@@ -5,10 +5,10 @@ import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
 import { buildVariables } from '../run/environment.ts';
-import { listPaths, type Mapping } from '../run/mappings.ts';
+import { listPaths } from '../run/mappings.ts';
 import { renderTemplate } from '../templates/render-template.ts';
 import { fieldListLengthMax } from '../workload/limits.ts';
-import type { FileFormat } from './file-spec.ts';
+import type { FileFormat, Mapping } from '@lockstep/service/delivery/file-spec';
 
 export interface RenderedFile {
   /** What the file is made of. It changes exactly when the file must be written again. */

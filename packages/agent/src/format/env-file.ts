@@ -1,5 +1,6 @@
-import { isReservedVariable } from './reserved-variables.ts';
+import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
 import { FormatError, type Variable } from './variables.ts';
+import { quoteForShell } from '@lockstep/service/delivery/shell-syntax';
 
 /**
  * Formats variables as a `.env` file. A POSIX shell and `parseEnvFile` read every value back unchanged. So does the
@@ -15,12 +16,6 @@ export function formatEnvFile(variables: readonly Pick<Variable, 'name' | 'value
       `a field would set ${reserved.name}, which is reserved because it changes how programs run; rename the field`,
     );
   return variables.map(({ name, value }) => `${name}=${quoteForShell(value)}\n`).join('');
-}
-
-/** Returns `value` as one word of a POSIX shell. */
-export function quoteForShell(value: string): string {
-  if (/^[\w@%+=:,./-]*$/.test(value)) return value;
-  return value.includes("'") ? `"${value.replace(/["$\\`]/g, '\\$&')}"` : `'${value}'`;
 }
 
 const ignoredLine = /[ \t]*(?:#[^\n]*)?(?:\r?\n|$)/y;

@@ -1,8 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { variablePrefixLengthMax } from './limits.ts';
-
-/** A portable name of an environment variable (POSIX.1-2017, section 8.1). */
-export const variableNamePattern: RegExp = /^[A-Za-z_]\w*$/;
+import { variableNamePattern } from '@lockstep/service/delivery/shell-syntax';
 
 /** A field cannot become a variable, or a text is not in `.env` format. The message contains no value. */
 export class FormatError extends Error {}

@@ -1,8 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { isReservedVariable } from '../format/reserved-variables.ts';
+import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
 import { FormatError, toVariables, toVariableValue, type Variable } from '../format/variables.ts';
 import { variableBytesMax } from './limits.ts';
-import { type Mapping, MappingError } from './mappings.ts';
+import { MappingError } from './mappings.ts';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
 
 /**
  * Computes the variables of all mappings. The mapping of one field takes precedence over those of whole secrets.

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { Secret } from '@lockstep/contract/secret';
 import { loginKeys, parseLogin } from '../config/parse-login.ts';
-import { ConfigError, parseJsonSettings, type Setting } from '../config/setting.ts';
+import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
 import { requestGitHubIdToken } from '../login/github-actions.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { findPodTokenFile, projectedTokenFile } from '../login/pod-token.ts';

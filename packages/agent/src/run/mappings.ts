@@ -1,20 +1,10 @@
-import { isReservedVariable } from '../format/reserved-variables.ts';
-import { variableNamePattern } from '../format/variables.ts';
+import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
+import { variableNamePattern } from '@lockstep/service/delivery/shell-syntax';
 import { mappingsPerFileMax } from './limits.ts';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
 
 /** A mapping is malformed, or does not fit its secret. The message contains no value. */
 export class MappingError extends Error {}
-
-/** Says which variables a secret supplies. */
-export type Mapping = {
-  /** The option or the line that declares the mapping, for messages. */
-  readonly origin: string;
-  readonly path: string;
-  readonly isFromService?: true;
-} & (
-  | { readonly kind: 'secret' /** The prefix, if any. */; readonly name: string | undefined }
-  | { readonly kind: 'field'; readonly name: string; readonly field: string }
-);
 
 /**
  * Parses the mappings of files and of `-env` options. An option replaces the lines that have the same name or prefix.

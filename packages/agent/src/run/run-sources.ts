@@ -1,7 +1,8 @@
 import { RequestError } from '@lockstep/client/request-error';
 import { openSource, type Source, type SourceClient, type SourceOptions } from '../sources/source.ts';
 import { buildVariables } from './environment.ts';
-import { listPaths, type Mapping } from './mappings.ts';
+import { listPaths } from './mappings.ts';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
 
 /**
  * Returns the current mappings. With restarts, it is called again in each poll interval.

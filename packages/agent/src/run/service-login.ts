@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { type AgentSettings, directoryDefault, readAgentSettings } from '../config/agent-config.ts';
-import { builtInNames } from '../files/file-spec.ts';
+import { builtInNames } from '@lockstep/service/delivery/file-spec';
 import { readCredentialFile } from '../login/login-methods.ts';
 import { findPodTokenFile } from '../login/pod-token.ts';
 import type { Environment } from './inheritance.ts';

@@ -1,7 +1,8 @@
 import { rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
-import { ConfigError } from '../config/setting.ts';
+import { ConfigError } from '@lockstep/service/delivery/setting';
 import { parseVariables, readDefinition } from '../service/read-definition.ts';
-import { type Mapping, MappingError } from './mappings.ts';
+import { MappingError } from './mappings.ts';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import type { ReadMappings } from './run-sources.ts';
 
 export interface ServiceMappingsOptions {

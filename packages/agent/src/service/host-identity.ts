@@ -1,6 +1,6 @@
 import { RequestError } from '@lockstep/client/request-error';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
-import { parseJsonSettings } from '../config/setting.ts';
+import { parseJsonSettings } from '@lockstep/service/delivery/setting';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
 import { deliveryBytesMax } from './limits.ts';

@@ -1,11 +1,11 @@
 // Reads a service's definition. Its owner writes it, and the agent may run as root. So, like a pod's attributes, it selects only what
 // the service's own token reads: no command, user, address, local path or reserved variable.
 import type { JsonObject } from '@lockstep/client/client';
-import { parseFiles, requireFewCertificates } from '../config/parse-files.ts';
+import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
-import { ConfigError, parseJsonSettings, type Setting } from '../config/setting.ts';
-import { type FileSpec, isValidFileName } from '../files/file-spec.ts';
-import { listPaths, type Mapping, parseServiceMapping } from '../run/mappings.ts';
+import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
+import { type FileSpec, isValidFileName, type Mapping } from '@lockstep/service/delivery/file-spec';
+import { listPaths, parseServiceMapping } from '../run/mappings.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
 import { deliveryBytesMax, variablesPerServiceMax } from './limits.ts';

@@ -5,7 +5,7 @@ import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
-import type { FileSpec } from '../files/file-spec.ts';
+import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { openSession } from '../login/session.ts';
 import type { AgentContext } from '../workload/context.ts';

@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { describe, expect, it } from 'vitest';
 import { parse as parseYaml } from 'yaml';
-import { parseTemplate } from './parse-template.ts';
+import { parseTemplate } from '@lockstep/service/delivery/parse-template';
 import { renderTemplate } from './render-template.ts';
 import { awkwardTexts } from './texts.fixture.ts';
 

@@ -17,9 +17,9 @@ import {
   toValueSync,
   UndefinedVariableError,
 } from 'liquidjs';
-import type { TemplateFormat } from '../files/file-spec.ts';
+import type { TemplateFormat } from '@lockstep/service/delivery/file-spec';
 import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
-import { escapingFilters, filters, toText } from './filters.ts';
+import { escapingFilters, filters, toText } from '@lockstep/service/delivery/filters';
 import {
   copiedLengthPerStep,
   escapedLengthPerStep,
@@ -28,8 +28,8 @@ import {
   searchComparisonsPerStep,
   templateStepsMax,
 } from './limits.ts';
-import { parseTemplate } from './parse-template.ts';
-import { locateError, TemplateError } from './template-error.ts';
+import { parseTemplate } from '@lockstep/service/delivery/parse-template';
+import { locateError, TemplateError } from '@lockstep/service/delivery/template-error';
 
 /**
  * Returns the content of a file.

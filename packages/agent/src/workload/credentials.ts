@@ -5,7 +5,7 @@ import { requestCertificate } from '../certificates/pki-certificate.ts';
 import { RenewalSchedule } from '../certificates/renewal-schedule.ts';
 import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
 import { mintJwtSvid } from '../certificates/svid-minter.ts';
-import { type CertificateRequest, countFolders, type FileSource } from '../files/file-spec.ts';
+import { type CertificateRequest, countFolders, type FileSource } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../socket/identity.ts';
 import type { WatchChanges } from '../sources/source.ts';

@@ -24,14 +24,6 @@ export const svidBatchSizeMax = 100;
 export const requestsPerMountMax = 4;
 /** Time that a request waits for its turn before it fails and is retried. */
 export const requestQueueWaitMsMax = 10_000;
-/** Maximum files of one workload, apart from the built-in ones. Each change rewrites all of them. */
-export const filesPerWorkloadMax = 100;
-/** Maximum different sources of one workload. Each is read or renewed by itself. */
-export const sourcesPerWorkloadMax = 100;
-/** Maximum sources of one workload that are folders. Each needs a request for every secret below it. */
-export const foldersPerWorkloadMax = 8;
-/** Maximum PKI certificates of a volume or a service. Each has a key to generate, and a trust bundle in the state. */
-export const untrustedCertificatesMax = 16;
 /** Maximum size of all files of a workload. A pod's author chooses its files, and a template can repeat a large secret. */
 export const filesBytesMax: number = 4 * 1024 * 1024;
 /** Size of the text after which one delivery renders no further file. It includes the files that were too large. */

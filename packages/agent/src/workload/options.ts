@@ -2,7 +2,7 @@
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { Client } from '@lockstep/client/client';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
-import type { FileSpec } from '../files/file-spec.ts';
+import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
 
 export type Requester = Pick<Client, 'request'>;

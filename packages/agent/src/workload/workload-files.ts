@@ -1,4 +1,4 @@
-import { builtInNames, type FileFormat } from '../files/file-spec.ts';
+import { builtInNames, type FileFormat } from '@lockstep/service/delivery/file-spec';
 import { renderFile } from '../files/render-file.ts';
 import type { SourceValue, ValueSource } from './credentials.ts';
 import type { ItemHealth } from './item-health.ts';

@@ -5,7 +5,7 @@ import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { ApiProxy } from '../api-proxy/api-proxy.ts';
 import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { prepareWorkloadDirectory, removeWorkloadDirectory } from '../directory/workload-directory.ts';
-import { builtInNames } from '../files/file-spec.ts';
+import { builtInNames } from '@lockstep/service/delivery/file-spec';
 import { openWorkloadSocket, type WorkloadSocket } from '../socket/workload-socket.ts';
 import type { AgentContext } from './context.ts';
 import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';

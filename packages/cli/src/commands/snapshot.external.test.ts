@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { oldestRecording } from '@lockstep/test/support/recording.fixture';
-import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
+import { s3Servers, startS3 } from '../snapshots/stores/s3-server.fixture.ts';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 

@@ -51,7 +51,7 @@ function save(connect: SessionFactory): Command {
     .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const { writeBackupFile } = await import('@lockstep/server/features/snapshots/stores/directory-store');
+      const { writeBackupFile } = await import('../snapshots/stores/directory-store.ts');
       let saved: InspectedSnapshot | undefined;
       await withBackupErrorsAsCliErrors(async () => {
         await writeBackupFile(file, async (write) => {
@@ -87,10 +87,8 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
   return addS3BucketOptions(cmd).action(async (location: string, options: BackupOptions, self: Command) => {
     if (options.last < 1) throw createLocalError('last must be at least 1');
     const { api } = connect(self);
-    const { abandonedUploadAgeMs } = await import('@lockstep/server/features/snapshots/stores/limits');
-    const { markBackupVerified, formatBackupName, pruneBackups } = await import(
-      '@lockstep/server/features/snapshots/stores/retention'
-    );
+    const { abandonedUploadAgeMs } = await import('../snapshots/stores/limits.ts');
+    const { markBackupVerified, formatBackupName, pruneBackups } = await import('../snapshots/stores/retention.ts');
     const store = await openBackupLocation(terminal, location, options);
     const name = formatBackupName(new Date());
     await withBackupErrorsAsCliErrors(async () => {
@@ -123,7 +121,7 @@ function list(terminal: Terminal): Command {
   ]).argument('<location>', 'a folder, or s3://bucket/prefix');
   return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
-    const { listBackups } = await import('@lockstep/server/features/snapshots/stores/retention');
+    const { listBackups } = await import('../snapshots/stores/retention.ts');
     const store = await openBackupLocation(terminal, location, options);
     const stored = await withBackupErrorsAsCliErrors(async () => await listBackups(store));
     const rows = stored.map(

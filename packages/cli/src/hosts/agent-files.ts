@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, parse, resolve } from 'node:path';
 import { parseAgentConfig } from '@lockstep/agent/config/agent-config';
-import { parseSettings } from '@lockstep/agent/config/setting';
+import { parseSettings } from '@lockstep/service/delivery/setting';
 import { createTrustedDirectory } from '@lockstep/agent/directory/open-directory';
 import type { HostCredentials } from '@lockstep/contract/service-reports';
 import { type Document, isMap, isScalar, isSeq, parseDocument } from 'yaml';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
-import { formatBackupName } from '@lockstep/server/features/snapshots/stores/retention';
+import { s3Servers, startS3 } from './stores/s3-server.fixture.ts';
+import { formatBackupName } from './stores/retention.ts';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 

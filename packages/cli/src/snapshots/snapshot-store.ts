@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { basename, join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { BackupStore, ChunkSink } from '@lockstep/server/features/snapshots/stores/backup-store';
+import type { BackupStore } from './stores/backup-store.ts';
+import type { ChunkSink } from '@lockstep/storage/snapshot-archive/write-new-file';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
 import type { CommandSession } from '../command.ts';
@@ -33,7 +34,7 @@ export async function openBackupLocation(
   location: string,
   options: S3BucketOptions,
 ): Promise<BackupStore> {
-  const { openBackupStore } = await import('@lockstep/server/features/snapshots/stores/open-store');
+  const { openBackupStore } = await import('./stores/open-store.ts');
   const { environment: env } = terminal;
   return await withBackupErrorsAsCliErrors(async () => {
     return await openBackupStore(location, {
@@ -49,7 +50,7 @@ export async function withSnapshotFile<T>(
   source: { readonly terminal: Terminal; readonly at: string; readonly options: S3BucketOptions },
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const { isS3Location } = await import('@lockstep/server/features/snapshots/stores/backup-store');
+  const { isS3Location } = await import('./stores/backup-store.ts');
   if (!isS3Location(source.at)) return await use(source.at);
   const name = basename(source.at);
   const store = await openBackupLocation(source.terminal, source.at.slice(0, -name.length - 1), source.options);
@@ -60,7 +61,7 @@ export async function withDownloadedSnapshot<T>(
   { terminal, store, name }: { readonly terminal: Terminal; readonly store: BackupStore; readonly name: string },
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const { writeBackupFile } = await import('@lockstep/server/features/snapshots/stores/directory-store');
+  const { writeBackupFile } = await import('./stores/directory-store.ts');
   return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
     await withBackupErrorsAsCliErrors(() =>

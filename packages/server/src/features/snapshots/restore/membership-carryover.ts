@@ -10,7 +10,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { partialFileSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
+import { partialFileSuffix, writeNewFileAtomically } from '@lockstep/storage/snapshot-archive/write-new-file';
 import { restoreRetryMs } from './limits.ts';
 
 export interface MembershipPreserverOptions {

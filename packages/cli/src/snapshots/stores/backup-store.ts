@@ -1,4 +1,4 @@
-export type ChunkSink = (data: Uint8Array) => Promise<void>;
+import type { ChunkSink } from '@lockstep/storage/snapshot-archive/write-new-file';
 
 export interface BackupFile {
   readonly name: string;

@@ -1,12 +1,15 @@
 import { createReadStream } from 'node:fs';
-import { access, type FileHandle, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
+import { readdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isBackupFileName } from './backup-file-name.ts';
-import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';
+import type { BackupFile, BackupStore } from './backup-store.ts';
 import { backupFreeBytesMin, backupSpaceCheckIntervalBytes } from './limits.ts';
-
-export const partialFileSuffix = '.part';
+import {
+  partialFileSuffix,
+  writeNewFileAtomically,
+  type ChunkSink,
+} from '@lockstep/storage/snapshot-archive/write-new-file';
 
 export function createDirectoryBackupStore(folder: string): BackupStore {
   return {
@@ -66,63 +69,4 @@ async function requireFreeSpace(folder: string, freeBytesMin: number): Promise<v
     `not enough disk space for the snapshot: it would leave less than ${Math.ceil(freeBytesMin / 2 ** 20)} MiB free in ${folder}`,
     { hint: 'Free space there, or choose another volume or a bucket. The partial file was deleted.' },
   );
-}
-
-/**
- * Creates a file by writing a temporary file, syncing it and renaming it. Throws `failed-precondition` if the file
- * exists.
- */
-export async function writeNewFileAtomically(file: string, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
-  if (await fileExists(file))
-    throw new LockstepError('failed-precondition', `${file} already exists`, {
-      hint: 'Backups are never overwritten. Choose another name.',
-    });
-  const part = `${file}${partialFileSuffix}`;
-  const target = await openNew(part);
-  try {
-    await writeSynced(target, fill);
-    await rename(part, file);
-    await syncFolder(dirname(file));
-  } catch (error) {
-    await rm(part, { force: true });
-    throw error;
-  }
-}
-
-async function fileExists(file: string): Promise<boolean> {
-  return await access(file).then(
-    () => true,
-    () => false,
-  );
-}
-
-/** Writes the content, then syncs and closes the file. */
-async function writeSynced(target: FileHandle, fill: (sink: ChunkSink) => Promise<void>): Promise<void> {
-  try {
-    await fill(async (data) => {
-      for (let offset = 0; offset < data.length; ) offset += (await target.write(data, offset)).bytesWritten;
-    });
-    await target.sync();
-  } finally {
-    await target.close();
-  }
-}
-
-/** Creates a file that only its owner can read. Fails if the file exists. */
-async function openNew(file: string): Promise<FileHandle> {
-  try {
-    return await open(file, 'wx', 0o600);
-  } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
-    throw new LockstepError('failed-precondition', `can't write ${file}: ${code}`, { cause });
-  }
-}
-
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

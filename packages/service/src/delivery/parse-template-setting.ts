@@ -1,10 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { TemplateFormat } from '../files/file-spec.ts';
-import { templateBytesMax } from '../templates/limits.ts';
-import { parseTemplate } from '../templates/parse-template.ts';
-import { describeError } from '../workload/item-health.ts';
+import type { TemplateFormat } from './file-spec.ts';
+import { templateBytesMax } from './limits.ts';
+import { parseTemplate } from './parse-template.ts';
 import type { Setting } from './setting.ts';
 
 /**
@@ -27,7 +26,7 @@ export function parseTemplateSetting(
   try {
     parseTemplate(text, sourceNames);
   } catch (error) {
-    setting.fail(`is invalid at ${describeError(error)}`);
+    setting.fail(`is invalid at ${error instanceof Error ? error.message : String(error)}`);
   }
   return { kind: 'template', text, sourceNames };
 }
@@ -40,7 +39,7 @@ function readTemplateFile(setting: Setting, directory: string | undefined): stri
     const status = statSync(path);
     if (status.isFile() && status.size <= templateBytesMax) bytes = readFileSync(path);
   } catch (error) {
-    setting.fail(`cannot be read: ${describeError(error)}`);
+    setting.fail(`cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
   // An empty file is probably one that is being replaced.
   if (bytes !== undefined && bytes.length > 0 && isUtf8(bytes)) return bytes.toString();

@@ -5,7 +5,8 @@ import type { Secret } from '@lockstep/contract/secret';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
 import { backupFilesMax, s3ConnectTimeoutMs, s3IdleTimeoutMs, uploadPartBytes, uploadPartsMax } from './limits.ts';
 import { isBackupFileName } from './backup-file-name.ts';
-import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';
+import type { BackupFile, BackupStore } from './backup-store.ts';
+import type { ChunkSink } from '@lockstep/storage/snapshot-archive/write-new-file';
 
 /**
  * S3 connection options. Omitted values come from the AWS SDK's defaults: the environment, a profile, or the instance

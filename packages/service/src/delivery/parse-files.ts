@@ -7,13 +7,13 @@ import {
   type FileSpec,
   isValidFileName,
   keyTypes,
-} from '../files/file-spec.ts';
+} from './file-spec.ts';
 import {
   filesPerWorkloadMax,
   foldersPerWorkloadMax,
   sourcesPerWorkloadMax,
   untrustedCertificatesMax,
-} from '../workload/limits.ts';
+} from './limits.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
 import { ConfigError, type Setting } from './setting.ts';
 

@@ -1,4 +1,4 @@
-import { defaultDiskFullThresholdBytes } from '../../../disk/limits.ts';
+import { defaultDiskFullThresholdBytes } from '@lockstep/server/disk/limits';
 
 const MiB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 // The filters of templates. They replace all of Liquid's own, which accept a missing value and escape for HTML.
 import { isUtf8 } from 'node:buffer';
 import { toValue } from 'liquidjs';
-import { quoteForShell } from '../format/env-file.ts';
+import { quoteForShell } from './shell-syntax.ts';
 import { indentWidthMax } from './limits.ts';
 import { TemplateError } from './template-error.ts';
 

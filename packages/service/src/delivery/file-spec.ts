@@ -1,5 +1,4 @@
 // Declares one file of a workload: where its fields come from, and how they are written.
-import type { Mapping } from '../run/mappings.ts';
 
 export interface FileSpec {
   /** A name within the workload's directory, without a slash. */
@@ -71,3 +70,14 @@ export function isValidFileName(name: string): boolean {
 export function countFolders(sources: readonly FileSource[]): number {
   return new Set(sources.flatMap((one) => (one.kind === 'secret' && one.path.endsWith('/') ? one.path : []))).size;
 }
+
+/** Says which variables a secret supplies. */
+export type Mapping = {
+  /** The option or the line that declares the mapping, for messages. */
+  readonly origin: string;
+  readonly path: string;
+  readonly isFromService?: true;
+} & (
+  | { readonly kind: 'secret' /** The prefix, if any. */; readonly name: string | undefined }
+  | { readonly kind: 'field'; readonly name: string; readonly field: string }
+);
