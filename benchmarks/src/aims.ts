@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import type { Benchmark } from './benches.ts';
+import type { Benchmark } from './benchmark.ts';
 
 type Aim = { readonly figure: string } & ({ readonly most: number } | { readonly least: number });
 

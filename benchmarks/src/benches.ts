@@ -15,17 +15,7 @@ import { benchRaftClusterSize } from './raft/cluster-size.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
 import { parseScenarios, vaultApiBenchmarks } from './vault/benches.ts';
 import { benchRequestWorkers, defaultWorkerScenarios } from './workers/bench-workers.ts';
-
-/** A benchmark with its command-line options and its entry point. */
-export interface Benchmark {
-  readonly usage: string;
-  readonly options: readonly string[];
-  /** Options without a value. */
-  readonly flags?: readonly string[];
-  /** Values allowed as the positional argument after the benchmark name, such as `bao` in `against bao`. */
-  readonly positionals?: readonly string[];
-  readonly run: (args: BenchmarkArgs, report: (line: string) => void) => Promise<object>;
-}
+import type { Benchmark } from './benchmark.ts';
 
 const secondsMax = 3_600;
 const nodesMax = 9;

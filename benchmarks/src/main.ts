@@ -1,7 +1,8 @@
 // The load harness: npm run bench -- NAME [options]
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { type Benchmark, benchmarks } from './benches.ts';
+import { benchmarks } from './benches.ts';
+import type { Benchmark } from './benchmark.ts';
 import { keyExchangeGroup, restrictKeyExchange } from './key-exchange.ts';
 import { BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 

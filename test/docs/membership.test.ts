@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readStartConfig } from '@lockstep/server/node/config/config';
+import { readStartConfig } from '@lockstep/server/node/config/read-config';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';

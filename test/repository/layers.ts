@@ -214,9 +214,7 @@ export const serverLayers: readonly string[] = [
 
 /** Folders in which `import type` may still close a cycle. Do not add one: move the shared type to a lower module. */
 export const foldersWithTypeCycles: readonly string[] = [
-  'benchmarks/',
   ...['agent', 'cli', 'client', 'contract', 'core', 'policy'].map((name) => `packages/${name}/`),
-  'packages/server/src/node/',
   'test/simulator/',
 ];
 

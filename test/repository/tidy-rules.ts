@@ -138,7 +138,7 @@ export const tidyRules: readonly TidyRule[] = [
     in: 'bare',
     pattern: /\bprocess\.env\b.*/g,
     where: (path) =>
-      path !== 'packages/server/src/node/config/config.ts' &&
+      path !== 'packages/server/src/node/config/read-config.ts' &&
       !/^(packages\/cli|scripts|benchmarks|examples|test(?!\/simulator))\//.test(path) &&
       !isTestFile(path),
   }),

@@ -5,7 +5,6 @@ import type { StateMachine } from '@lockstep/core/port';
 import type { Role } from '@lockstep/core/raft/types';
 import type { InvariantChecker } from './check/checker.ts';
 import { describeMessage } from './describe.ts';
-import type { NetworkFrameKind } from './network-links.ts';
 
 /** Hooks for observing a node's I/O and injecting crashes. */
 export interface InstrumentationHooks {
@@ -118,3 +117,9 @@ export function instrumentStateMachine(machine: StateMachine, { effect }: Instru
 function isRaft(message: PeerMessage): boolean {
   return message.kind === 'raft';
 }
+
+/**
+ * Kind of simulated network frame. `raft` frames may be duplicated or reordered. `driver` frames, such as forwarded
+ * proposals, are delivered in order.
+ */
+export type NetworkFrameKind = 'raft' | 'driver';

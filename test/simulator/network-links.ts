@@ -5,15 +5,10 @@ import type { SeededRandom } from './random.ts';
 import { getRegionDelayMs } from './regions.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
+import type { NetworkFrameKind } from './instrumentation.ts';
 
 /** Maximum extra delay of a late frame. Longer than an election. */
 const lateMsMax = 2_000;
-
-/**
- * Kind of simulated network frame. `raft` frames may be duplicated or reordered. `driver` frames, such as forwarded
- * proposals, are delivered in order.
- */
-export type NetworkFrameKind = 'raft' | 'driver';
 
 /**
  * Simulates partitions, latency and loss between nodes. A frame is dropped if its link is cut when it is sent or due to

@@ -21,7 +21,8 @@ import { generateFaultAndLoadConfig, getRaftLimits, type FaultAndLoadConfig } fr
 import { SimulationTrace } from './trace.ts';
 import { uniqueValueRegisterModel } from './versioned-register.ts';
 import { assertInvariant, InvariantViolation } from './violation.ts';
-import { type NetworkFrameKind, NetworkLinks } from './network-links.ts';
+import { NetworkLinks } from './network-links.ts';
+import type { NetworkFrameKind } from './instrumentation.ts';
 import type { SimulatedNodeOptions, SimulationContext } from './simulation-context.ts';
 
 export interface SimulationOptions {

@@ -1,18 +1,18 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { BootstrapMember } from '@lockstep/core/members/bootstrap';
 import type { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
-import type { CommittedEntry } from '@lockstep/core/port';
+import type { NodeOptions } from '@lockstep/core/node-options';
+import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { RaftOptions } from '@lockstep/core/raft/core';
 import type { Raft } from '@lockstep/core/raft/raft';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { InvariantChecker } from './check/checker.ts';
 import type { AppliedTransaction } from './key-value.ts';
 import type { SeededRandom } from './random.ts';
-import type { SimulatedRegions } from './regions.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
-import type { NetworkFrameKind } from './network-links.ts';
+import type { NetworkFrameKind } from './instrumentation.ts';
 
 /** Kinds of events that are queued while a process is paused. */
 export type PausableEventKind = 'turn' | 'timer' | 'network' | 'disk';
@@ -24,7 +24,7 @@ export interface SimulationContext {
   readonly checker: InvariantChecker;
   readonly network: MemoryNetwork;
   readonly swarm: () => FaultAndLoadConfig;
-  readonly regions: SimulatedRegions | undefined;
+  readonly regions: { buildNodeOptions(id: NodeId, machine: StateMachine): Partial<NodeOptions> } | undefined;
   /** Custom Raft core factory, or undefined for the production default. */
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */

@@ -7,7 +7,7 @@ import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import type { JsonFields, TestNode } from '@lockstep/test/support/cluster/test-node';
 import { readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { readLargestNodeMemory } from '../scale/node-resources.ts';
 import {
   buildServicePolicy,

@@ -6,7 +6,7 @@ import { getAt } from '@lockstep/test/support/login-mfa.fixture';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { startPostgresql } from '@lockstep/test/support/migration/engine-scenarios.fixture';
 import { pause, pollUntil, waitUntil } from '@lockstep/test/support/wait';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { scrape } from './bench-access.ts';
 import {
   growCluster,

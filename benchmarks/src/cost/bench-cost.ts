@@ -7,7 +7,7 @@ import { installRevision, serverProgramPath } from '@lockstep/test/support/insta
 import { describeMachine } from '@lockstep/test/support/machine';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import { parseScenarios } from '../vault/benches.ts';
 import { LoadClientPool } from '../vault/clients.ts';

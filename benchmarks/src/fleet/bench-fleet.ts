@@ -10,7 +10,7 @@ import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import { pause } from '@lockstep/test/support/wait';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { FleetProcesses } from './fleet-processes.ts';
 import type { AgentLogin } from './simulated-agent.ts';
 

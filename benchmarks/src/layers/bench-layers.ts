@@ -1,7 +1,7 @@
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { summarizeRatios } from '../ratios.ts';
 import { LoadClientPool } from '../vault/clients.ts';
 import { type CostRow, type CostTable, formatCostTable, readRecordedCosts } from './cost-table.ts';

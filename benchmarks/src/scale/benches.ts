@@ -1,4 +1,4 @@
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { benchChurn } from './bench-churn.ts';
 import { benchDiskLatency } from './bench-disk-latency.ts';
 import { benchNamespaces } from './bench-namespaces.ts';

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { Benchmark } from '../benches.ts';
+import type { Benchmark } from '../benchmark.ts';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { type ClusterComparisonOptions, runClusterComparison } from './bench-against.ts';
 import {

@@ -3,7 +3,6 @@ import type { AutopilotHost } from './autopilot/autopilot.ts';
 import type { ClusterHealth } from './autopilot/autopilot-state.ts';
 import type { CompactionPolicy, LogSpaceLimits, LogSpaceUsage } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
-import type { RaftNodeLoad } from './driver/node-load.ts';
 import type { LogSizeIndex } from './log/log-sizes.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
 import type { PeerTermAndCommitIndexStore } from './members/member-reports.ts';
@@ -137,4 +136,10 @@ export interface NodeStatusWithMetrics extends NodeStatus {
   readonly clockOffsetMs: number;
   /** Cluster health according to autopilot. Undefined on followers. */
   readonly clusterHealth: ClusterHealth | undefined;
+}
+
+/** Subset of the node status that is cheap enough to read on every loop iteration. */
+export interface RaftNodeLoad extends Pick<NodeStatusWithMetrics, 'raft' | 'proposalsWaiting'> {
+  /** Whether the Raft core still has output to process because the last loop iteration reached its batch limit. */
+  readonly hasMore: boolean;
 }

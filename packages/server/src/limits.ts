@@ -417,3 +417,8 @@ export const timeRewindTargetMsMin: number = Date.UTC(2025, 0);
 export const timersExaminedPerRoundMax = 500;
 /** Time for a plugin to describe its paths for the OpenAPI document, which otherwise omits them. */
 export const pluginDescriptionTimeoutMs = 3_000;
+
+/** Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use. */
+export const requestWorkersMax = 16;
+/** Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it. */
+export const defaultWorkersMax = 4;

@@ -2,13 +2,8 @@ import { flushCompileCache } from 'node:module';
 import { handleUncaughtDatabaseDriverError } from '@lockstep/contract/driver-errors';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import {
-  type ConfigSource,
-  type NodeConfig,
-  readLogFlagsAndEnvironment,
-  readStartConfig,
-  type StartConfig,
-} from './node/config/config.ts';
+import type { ConfigSource, NodeConfig, StartConfig } from './node/config/config.ts';
+import { readLogFlagsAndEnvironment, readStartConfig } from './node/config/read-config.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger, type RootLogger } from './telemetry/log.ts';

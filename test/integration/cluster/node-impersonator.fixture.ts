@@ -3,7 +3,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { NodeId } from '@lockstep/contract/ids';
 import { type GrpcPeers, openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerMessage } from '@lockstep/core/peers/peers';
-import { readConfig } from '@lockstep/server/node/config/config';
+import { readConfig } from '@lockstep/server/node/config/read-config';
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 
 /** Simulates an attacker who has the files of a stopped, sealed node and sends peer messages as that node. */

@@ -2,7 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileRotationBytesDefault } from '@lockstep/audit/limits';
 import { afterAll, expect, test } from 'vitest';
-import { type NodeConfig, readConfig } from '@lockstep/server/node/config/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
+import { readConfig } from '@lockstep/server/node/config/read-config';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 const cluster = await TestCluster.create();

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
-import { type NodeConfig, readConfig } from '@lockstep/server/node/config/config';
+import type { NodeConfig } from '@lockstep/server/node/config/config';
+import { readConfig } from '@lockstep/server/node/config/read-config';
 import {
   defaultBallastFileBytes,
   ballastFileBytesMax,

@@ -1,5 +1,5 @@
 import { queuedProposalsMax } from '@lockstep/core/limits';
-import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
+import type { RaftNodeLoad } from '@lockstep/core/node-options';
 import type { RaftLimits } from '@lockstep/core/raft/limits';
 import { assertInvariant } from '../violation.ts';
 

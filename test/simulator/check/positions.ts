@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import type { RaftNodeLoad } from '@lockstep/core/driver/node-load';
+import type { RaftNodeLoad } from '@lockstep/core/node-options';
 import type { Message, RaftStatus } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
 import { formatVotingConfig } from './membership-model.ts';

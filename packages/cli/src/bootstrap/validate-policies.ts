@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { compilePolicy } from '@lockstep/policy/compile';
 import { getFullPath } from '../declarative/plan.ts';
-import type { DeclaredResource } from '../declarative/read-file.ts';
+import type { DeclaredResource } from '../declarative/declared-resource.ts';
 import type { Findings } from './validate-resources.ts';
 
 /** Checks declared resources as far as the CLI package can, which has neither the engines nor a node's settings. */

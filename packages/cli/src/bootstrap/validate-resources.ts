@@ -4,7 +4,7 @@ import { isJsonObject } from '@lockstep/contract/json';
 import { getKeySource } from '../declarative/kinds/certificate-authorities.ts';
 import { declaresPluginMount } from '../declarative/kinds/plugins.ts';
 import { getFullPath } from '../declarative/plan.ts';
-import type { DeclaredResource } from '../declarative/read-file.ts';
+import type { DeclaredResource } from '../declarative/declared-resource.ts';
 import { defaultQuotasPath } from '../namespaces.ts';
 
 /** Messages that start with a file and line. */

@@ -58,7 +58,7 @@ export async function connectToLocalNode(
   options: LocalNodeOptions,
   terminal: Terminal,
 ): Promise<{ readonly api: ApiClient; readonly config: StartConfig['config'] }> {
-  const { readStartConfig } = await import('@lockstep/server/node/config/config');
+  const { readStartConfig } = await import('@lockstep/server/node/config/read-config');
   const { formatLocalUrl } = await import('@lockstep/server/node/config/listener-config');
   const { config } = readStartConfig(options.config ?? loadConfigSource(options));
   const address = options.address ?? formatLocalUrl(config.http);

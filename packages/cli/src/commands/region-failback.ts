@@ -49,7 +49,7 @@ async function failBack(options: FailbackOptions, session: CommandSession): Prom
   const mustRejoin = !isDryRun && options.dir === undefined;
   // Use the server's umask, because it determines the permissions of LevelDB's files.
   process.umask(0o077);
-  const { readStartConfig } = await import('@lockstep/server/node/config/config');
+  const { readStartConfig } = await import('@lockstep/server/node/config/read-config');
   const { readLostEntries } = await import('@lockstep/server/node/recovery/read-lost-entries');
   const directory = 'directory' in target ? target.directory : readStartConfig(target.configFile).config.dataDirectory;
   const findings: Findings = { transactions: [], transactionCount: 0, repeatedCount: 0, unreadableCount: 0 };

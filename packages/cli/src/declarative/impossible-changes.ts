@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
 import { isPluginMount } from './kinds/plugins.ts';
-import type { DeclaredResource } from './read-file.ts';
+import type { DeclaredResource } from './declared-resource.ts';
 import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 
 /** Describes each difference that the cluster cannot apply to an existing resource. The texts contain no values. */

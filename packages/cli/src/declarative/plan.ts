@@ -13,7 +13,7 @@ import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from 
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
 import { pluginHandler } from './kinds/plugins.ts';
 import { serviceHandler } from './kinds/services.ts';
-import type { DeclaredResource } from './read-file.ts';
+import type { DeclaredResource } from './declared-resource.ts';
 import { listImpossibleChanges } from './impossible-changes.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';

@@ -6,7 +6,7 @@ import { readEngineTypes } from '../engine-types.ts';
 import { formatValue } from '../output.ts';
 import { declaresPluginMount, listPluginMountPaths, listRegisteredPlugins } from './kinds/plugins.ts';
 import { getChildNamespace, getMountPath, type PlanStep } from './plan.ts';
-import type { DeclaredResource } from './read-file.ts';
+import type { DeclaredResource } from './declared-resource.ts';
 import { getNestedObject, readRouteSchema, type RouteSchema } from './writable-paths.ts';
 
 type SecretDeclarations = Pick<RouteSchema, 'fields' | 'secretNames'>;

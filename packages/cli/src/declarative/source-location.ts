@@ -1,5 +1,5 @@
 import { CliError } from '../failure.ts';
-import type { DeclaredResource } from './read-file.ts';
+import type { DeclaredResource } from './declared-resource.ts';
 import { findKeyPlace } from './services/declared-service.ts';
 
 /** Runs `work` and prefixes any failure with the resource's file, line and path. */

@@ -1,5 +1,5 @@
 import { createLocalError } from '../failure.ts';
-import type { DeclaredResource } from './read-file.ts';
+import type { DeclaredResource } from './declared-resource.ts';
 
 /** Throws if two declarations name the same resource, in one file or in two. */
 export function requireUniqueResources(resources: readonly DeclaredResource[]): void {

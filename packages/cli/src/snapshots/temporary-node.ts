@@ -130,7 +130,7 @@ interface TemporaryNode {
 async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<TemporaryNode> {
   const { bootstrapCluster } = await import('@lockstep/server/node/bootstrap/bootstrap-cluster');
   const { resolveNodeConfig } = await import('@lockstep/server/node/bootstrap/resolve-node-config');
-  const { readStartConfig } = await import('@lockstep/server/node/config/config');
+  const { readStartConfig } = await import('@lockstep/server/node/config/read-config');
   const { createLogger } = await import('@lockstep/server/telemetry/log');
   const { openNode } = await import('@lockstep/server/node/open-node');
   const provided = opener.by === 'seals' ? await readSealSettings(opener.configFile) : { seal: { type: 'shamir' } };

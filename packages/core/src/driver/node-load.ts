@@ -1,16 +1,10 @@
-import type { NodeStatusWithMetrics } from '../node-options.ts';
+import type { NodeStatusWithMetrics, RaftNodeLoad } from '../node-options.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { EntryApplier } from '../state/apply-feed.ts';
 import type { LogCompactor } from '../state/compaction.ts';
 import type { StateCorruptionMonitor } from '../state/state-health-monitor.ts';
 import type { RaftDriverLoop } from './driver-loop.ts';
-
-/** Subset of the node status that is cheap enough to read on every loop iteration. */
-export interface RaftNodeLoad extends Pick<NodeStatusWithMetrics, 'raft' | 'proposalsWaiting'> {
-  /** Whether the Raft core still has output to process because the last loop iteration reached its batch limit. */
-  readonly hasMore: boolean;
-}
 
 export function getRaftNodeLoad({
   core,

@@ -5,7 +5,7 @@ import type { ApiClient } from '../../api.ts';
 import { createLocalError } from '../../failure.ts';
 import { getZeroValue } from '../defaults.ts';
 import { listFolderEntries } from '../list-resources.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from '../values.ts';
 import { genericResourceHandler } from './objects.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';

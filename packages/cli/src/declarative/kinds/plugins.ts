@@ -4,7 +4,7 @@ import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../../api.ts';
 import { CliError, createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from '../values.ts';
 import type { ResourceHandler } from './resource-handler.ts';
 

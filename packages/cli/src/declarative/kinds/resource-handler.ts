@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
 import { CliError, createLocalError } from '../../failure.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 
 /** Reads and writes one kind of resource in a cluster file. */
 export interface ResourceHandler {

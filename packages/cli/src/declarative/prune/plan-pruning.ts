@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
 import { readEngineTypes } from '../../engine-types.ts';
 import { mapServices } from '../../services/requests.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { createDerivationFinder, type DerivationFinder } from '../../services/derivation.ts';
 import { entityFolder, findUndeclaredGrants, type NamedMember } from './policy-grants.ts';
 import { findUndeclaredResources, getFolder, type UndeclaredResource } from './undeclared.ts';

@@ -5,7 +5,7 @@ import { CliError } from '../../failure.ts';
 import { isHostEntity, isIdentityId } from '../kinds/identity.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { listEntitiesWithPolicies, listFolderEntries } from '../list-resources.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { getNestedObject, listWritablePaths, type WritablePath } from '../writable-paths.ts';
 import { createDeclarationTest, listDescribedMounts } from './undeclared.ts';
 

@@ -9,7 +9,7 @@ import { isPluginMount } from '../kinds/plugins.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { builtInPolicies, hasEntries, listResourceNames, listNonBuiltInMounts } from '../list-resources.ts';
 import { isSameResource } from '../lockout/planned-state.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { listDerivedPaths } from '../services/derived-paths.ts';
 import { normalizePath } from '../unique-resources.ts';
 import { getNestedObject, listWritablePaths } from '../writable-paths.ts';

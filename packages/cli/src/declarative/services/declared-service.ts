@@ -5,7 +5,7 @@ import { type ParsedService, parseDefinition } from '@lockstep/service/parse-def
 import { ServiceError } from '@lockstep/service/service-error';
 import { isMap, isNode } from 'yaml';
 import { createLocalError } from '../../failure.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import type { ParsedYamlFile } from '../strict-yaml.ts';
 
 /** A service's resource. Its `data` is the canonical definition, and `fieldPlaces` has nested keys such as `env.DB`. */

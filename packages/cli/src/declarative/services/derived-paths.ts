@@ -11,7 +11,7 @@ import type { ParsedService } from '@lockstep/service/parse-definition';
 import type { ApiClient } from '../../api.ts';
 import { type CliError, createLocalError } from '../../failure.ts';
 import { createDerivationFinder } from '../../services/derivation.ts';
-import type { DeclaredResource } from '../read-file.ts';
+import type { DeclaredResource } from '../declared-resource.ts';
 import { normalizePath } from '../unique-resources.ts';
 import { isDeclaredService, listNamedPkiRoles } from './declared-service.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import { readStartConfig } from './config.ts';
+import { readStartConfig } from './read-config.ts';
 import { autoJoinNodesMax } from '../../features/cluster/limits.ts';
 import { readTestConfig } from './config.fixture.ts';
 import { createDynamicMembershipSchema, createStaticMembershipSchema } from './config-schema.ts';

@@ -16,7 +16,7 @@ import {
   type EnvironmentVariables,
   createSealsSchema,
 } from '../../features/seals/seal-config.ts';
-import { nodeCertificateNamesMax } from '../../limits.ts';
+import { nodeCertificateNamesMax, defaultWorkersMax, requestWorkersMax } from '../../limits.ts';
 import { createTracesSchema } from '../../telemetry/tracing/traces-config.ts';
 import type { CaConfigMap, DynamicMembershipConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
@@ -44,7 +44,6 @@ import type { DiskConfig } from '../../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../../telemetry/log-config.ts';
 import { pkcs11Keys, toPkcs11Config } from './pkcs11-config.ts';
 import { raftConfigSchema } from './raft-config.ts';
-import { defaultWorkersMax, requestWorkersMax } from '../workers/limits.ts';
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];

@@ -1,4 +1,5 @@
-import { type DynamicMembershipConfig, readStartConfig } from './config.ts';
+import type { DynamicMembershipConfig } from './config.ts';
+import { readStartConfig } from './read-config.ts';
 
 /** Reads a minimal valid configuration with `overrides` applied, as if it were the content of `file`. */
 export function readTestConfig(overrides: object, file = 'node.json'): DynamicMembershipConfig {

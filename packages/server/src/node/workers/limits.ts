@@ -1,7 +1,3 @@
-/** Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use. */
-export const requestWorkersMax = 16;
-/** Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it. */
-export const defaultWorkersMax = 4;
 /** Fewest CPUs with which a node starts workers by default. Workers add CPU time to each request. */
 export const workersCpusMin = 4;
 /** CPUs that the default leaves to the main thread, LevelDB and the task pool. */

@@ -1,11 +1,6 @@
 import type { NodeConfig } from '../config/config.ts';
-import {
-  defaultWorkersMax,
-  mainThreadCpus,
-  mainThreadMemoryBytes,
-  workerMemoryBytes,
-  workersCpusMin,
-} from './limits.ts';
+import { mainThreadCpus, mainThreadMemoryBytes, workerMemoryBytes, workersCpusMin } from './limits.ts';
+import { defaultWorkersMax } from '../../limits.ts';
 import type { ResourceLimits } from './resource-limits.ts';
 
 /** A number of request workers, and the setting or resource that decided it. */
