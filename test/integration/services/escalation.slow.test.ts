@@ -6,6 +6,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
+import { readCheck } from './diagnosis.fixture.ts';
 import { createTeam, job, logInAsJob, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
 let node: TestNode;
@@ -305,3 +306,19 @@ test.each(['pki/trust-bundle/report', 'spiffe/trust_bundle/report'])(
     await expect(member.write(path, definition)).rejects.toThrow('your token does not have');
   },
 );
+
+test('reports drift if hosts keep a report that the owner has lost', async () => {
+  const admin = await root.createTenant('reports-hosts');
+  await prepareNamespace(admin);
+  const policy = manageServices + rule('pki/issue/web', 'update');
+  const member = await createTeam(admin, 'shop', policy + rule('pki/trust-bundle/report', 'update delete'));
+  const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' } };
+  const definition = { owner: 'shop', runs_on: { hosts: 'web' }, files };
+  await member.write(path, definition);
+  await admin.write('sys/policies/acl/shop', { policy });
+  const listDrift = async () =>
+    (await readCheck(admin)).steps.filter(({ kind, result }) => kind === 'derived' && result !== 'ok');
+  expect(await listDrift()).toMatchObject([{ subject: path }]);
+  await member.write(path, definition);
+  expect(await listDrift()).toEqual([]);
+});
