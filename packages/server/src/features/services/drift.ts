@@ -76,11 +76,12 @@ async function findServiceDrift(
     return [{ kind: 'derived', subject, message: error.message }];
   }
   const edited = await findEditedObjects(requests, expansion.objects, service.derived);
-  if (JSON.stringify(expansion.delivery) === service.deliveryJson) return edited;
-  return [
-    ...edited,
-    { kind: 'derived', subject, message: 'the SPIFFE mount has changed since the service was written' },
-  ];
+  const report = (message: string): readonly Drift[] => [...edited, { kind: 'derived', subject, message }];
+  if (JSON.stringify(expansion.delivery) !== service.deliveryJson)
+    return report('the SPIFFE mount has changed since the service was written');
+  if ('hosts' in parsed.definition.runs_on && expansion.pkiMounts.join() !== service.pkiMounts.join())
+    return report("the owner's access to trust bundle reports has changed since the service was written");
+  return edited;
 }
 
 async function findGroupDrift(
