@@ -1,0 +1,83 @@
+// Declares one file of a workload: where its fields come from, and how they are written.
+
+export interface FileSpec {
+  /** A name within the workload's directory, without a slash. */
+  readonly name: string;
+  /** Only a template and a service's variables can have more than one. Equal sources of a workload share one lease or certificate. */
+  readonly sources: readonly FileSource[];
+  readonly format: FileFormat;
+}
+
+export type FileSource =
+  /** A path that ends with a slash is a folder of a KV mount. Each secret below it is a field. */
+  { readonly kind: 'secret'; readonly path: string } | { readonly kind: 'svid' } | CertificateRequest;
+
+/** A certificate from a PKI role, for a key that the agent generates. */
+export interface CertificateRequest {
+  readonly kind: 'certificate';
+  readonly mount: string;
+  readonly role: string;
+  readonly commonName: string;
+  /** DNS names and email addresses. */
+  readonly altNames: readonly string[];
+  readonly ipSans: readonly string[];
+  readonly uriSans: readonly string[];
+  readonly ttlSeconds: number | undefined;
+  readonly keyType: KeyType;
+}
+
+export const keyTypes = ['ec-256', 'ec-384', 'rsa-2048', 'rsa-3072', 'rsa-4096', 'ed25519'] as const;
+export type KeyType = (typeof keyTypes)[number];
+
+export type FileFormat =
+  | { readonly kind: 'env'; readonly prefix: string }
+  | { readonly kind: 'json' }
+  | { readonly kind: 'pem' }
+  /** The shared credentials file of AWS's SDKs, and the output that they expect from a `credential_process`. */
+  | { readonly kind: 'aws-credentials' }
+  | { readonly kind: 'aws-process' }
+  | { readonly kind: 'pkcs12'; readonly password: string; readonly isTrustStore: boolean }
+  | { readonly kind: 'field'; readonly field: string }
+  /** A service's variables. The file's sources are the mappings' different paths, in their order. */
+  | { readonly kind: 'variables'; readonly mappings: readonly Mapping[] }
+  /** The file has no source. */
+  | { readonly kind: 'text'; readonly text: string }
+  | TemplateFormat;
+
+export interface TemplateFormat {
+  readonly kind: 'template';
+  readonly text: string;
+  /** The variable of each of the file's sources. Without names, the fields of the only source are the variables. */
+  readonly sourceNames: readonly string[] | undefined;
+}
+
+/** The entries that the agent itself creates in a workload's directory. */
+export const builtInNames = {
+  socket: 'socket',
+  apiSocket: 'api.sock',
+  token: 'token',
+  svidChain: 'svid.pem',
+  svidKey: 'svid.key',
+  bundle: 'bundle.pem',
+} as const;
+
+/** Reports whether `name` is one directory entry. Names that start with two dots belong to the agent. */
+export function isValidFileName(name: string): boolean {
+  return /^(?!\.\.)(?!\.$)[\w.@+-]{1,128}$/.test(name);
+}
+
+/** Returns the number of different KV folders among the sources. */
+export function countFolders(sources: readonly FileSource[]): number {
+  return new Set(sources.flatMap((one) => (one.kind === 'secret' && one.path.endsWith('/') ? one.path : []))).size;
+}
+
+/** Says which variables a secret supplies. */
+export type Mapping = {
+  /** The option or the line that declares the mapping, for messages. */
+  readonly origin: string;
+  readonly path: string;
+  readonly isFromService?: true;
+} & (
+  | { readonly kind: 'secret' /** The prefix, if any. */; readonly name: string | undefined }
+  | { readonly kind: 'field'; readonly name: string; readonly field: string }
+);
