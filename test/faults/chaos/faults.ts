@@ -40,11 +40,12 @@ export class FaultScheduler {
     this.#faults = options.faults.filter(({ unavailable }) => unavailable?.(harness) === undefined);
   }
 
+  /** Completes one round, and then injects faults while `shouldContinue` returns true. */
   async run(shouldContinue: () => boolean): Promise<void> {
     if (this.#faults.length === 0) throw new Error('no available fault matches the filter');
-    while (shouldContinue()) {
+    for (let round = 0; ; round++) {
       for (const fault of shuffle(this.#faults, this.#arena.random)) {
-        if (!shouldContinue()) return;
+        if (round > 0 && !shouldContinue()) return;
         await this.#injectUntilObserved(fault);
         // Stop at the first violation. The cluster may not have recovered, so further faults would give no useful
         // results.

@@ -11,7 +11,7 @@ const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--n
        npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
        npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
-  --minutes 3   duration of fault injection; every kind of fault occurs once before any repeats
+  --minutes 3   minimum duration of fault injection; every kind of fault occurs at least once
   --seed N      seed for the faults and their timing; default: random, and printed
   --nodes 3     number of nodes
   --workers 0   number of request workers in each node
