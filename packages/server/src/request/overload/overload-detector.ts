@@ -12,10 +12,13 @@ import {
  * as in Ben Maurer, "Fail at Scale", ACM Queue 13(8), because clients do not slow down after a single drop as TCP does.
  *
  * Unlike in CoDel, the interval counts only time in which the queue makes progress, and a queue that is draining gets
- * another interval. So the backlog of a pause, such as an election, is served and not shed.
+ * another interval. So the backlog of a pause, such as an election, is served and not shed. The peak must also
+ * fall from one interval to the next, because a standing queue shrinks briefly whenever a batch completes.
  */
 export class OverloadDetector {
   #interval: { elapsedMs: number; peakLength: number } | undefined;
+  /** The peak of the previous interval, unless the queue has since recovered or paused. */
+  #previousPeakLength = Number.POSITIVE_INFINITY;
   #observedMs = 0;
   #overloadedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -25,6 +28,7 @@ export class OverloadDetector {
 
   /** Ends an overload. Call it on evidence of spare capacity, because periodic bursts could otherwise prolong it forever. */
   reset(): void {
+    this.#previousPeakLength = Number.POSITIVE_INFINITY;
     this.#interval = undefined;
     this.#overloadedUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -43,16 +47,21 @@ export class OverloadDetector {
    */
   observe(nowMs: number, delayMs: number, length: number): void {
     const gapMs = Math.min(nowMs - this.#observedMs, progressGapMsMax);
+    const isTolerated = delayMs <= queueDelayTargetMs || length <= toleratedQueueLength;
+    if (isTolerated || nowMs - this.#observedMs > overloadIntervalMs)
+      this.#previousPeakLength = Number.POSITIVE_INFINITY;
     this.#observedMs = nowMs;
     if (delayMs > queueDelayTargetMs && this.prolong(nowMs)) return;
-    if (delayMs <= queueDelayTargetMs || length <= toleratedQueueLength) this.#interval = undefined;
+    if (isTolerated) this.#interval = undefined;
     else if (this.#interval === undefined) this.#interval = { elapsedMs: 0, peakLength: length };
     else {
       this.#interval.elapsedMs += gapMs;
       this.#interval.peakLength = Math.max(this.#interval.peakLength, length);
       if (this.#interval.elapsedMs < overloadIntervalMs) return;
-      if (length >= this.#interval.peakLength * drainingQueueRatio)
+      const { peakLength } = this.#interval;
+      if (length >= peakLength * drainingQueueRatio || peakLength >= this.#previousPeakLength * drainingQueueRatio)
         this.#overloadedUntilMs = nowMs + overloadIntervalMs;
+      this.#previousPeakLength = peakLength;
       this.#interval = undefined;
     }
   }
