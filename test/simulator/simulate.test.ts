@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { CommittedHistory } from './check/committed-history.ts';
 import { hashBytes } from './hashing.ts';
 import { getMutant, applySourceEdit } from './load-mutant.ts';
-import { mutants } from './mutants/mutants.ts';
 import { simulate } from './simulate.ts';
 
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
@@ -34,13 +32,6 @@ test('the seeds exercise commits, elections, crashes, snapshots, membership chan
 
 test('accepts an explicit node count', () => {
   expect(simulate({ seed: 1, seconds: 2, nodes: 1 })).toMatchObject({ nodes: 1, failure: undefined });
-});
-
-test.each(mutants)('mutant $name matches the current source', ({ edits }) => {
-  for (const edit of edits) {
-    const source = readFileSync(new URL(`../../${edit.file}`, import.meta.url), 'utf8');
-    expect(applySourceEdit(source, edit)).toContain(edit.to);
-  }
 });
 
 test('rejects a mutant whose target text is missing', () => {

@@ -9,8 +9,12 @@ export interface SourcePatch {
   readonly to: string;
 }
 
+/** The patches of this process. `npm test` compares them with the source, without loading it. */
+export const registeredPatches: SourcePatch[] = [];
+
 /** Patches modules as they load. Harnesses use this to verify that they detect deliberate bugs. */
 export function patchSources(patches: readonly SourcePatch[]): void {
+  registeredPatches.push(...patches);
   const pending = new Set(patches);
   process.once('exit', () => {
     if (pending.size === 0) return;

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { patchSources } from './patch-sources.ts';
+import { patchSources, type SourcePatch } from './patch-sources.ts';
 
 /** Intercepts an fsync. `realSync` performs the original call, and `unsynced` performs it without the fsync. */
 export type FsyncInterceptor = <T>(realSync: () => Promise<T>, unsynced: () => Promise<T>) => Promise<T>;
@@ -23,7 +23,7 @@ export async function interceptFsyncCalls(sync: FsyncInterceptor): Promise<void>
   };
   Object.assign(globalThis, { lockstepBatchWrite: write });
   await patchFileHandles(sync);
-  patchLevelDb();
+  patchSources([levelDbSyncPatch]);
 }
 
 async function patchFileHandles(sync: FsyncInterceptor): Promise<void> {
@@ -42,12 +42,8 @@ async function patchFileHandles(sync: FsyncInterceptor): Promise<void> {
 }
 
 /** Patches the LevelDB binding, because native writes bypass `node:fs`. */
-function patchLevelDb(): void {
-  patchSources([
-    {
-      module: '/classic-level/chained-batch.js',
-      from: 'return binding.batch_write(this[kContext], options)',
-      to: 'return lockstepBatchWrite(options, (given) => binding.batch_write(this[kContext], given))',
-    },
-  ]);
-}
+export const levelDbSyncPatch: SourcePatch = {
+  module: '/classic-level/chained-batch.js',
+  from: 'return binding.batch_write(this[kContext], options)',
+  to: 'return lockstepBatchWrite(options, (given) => binding.batch_write(this[kContext], given))',
+};
