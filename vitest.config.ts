@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { listSuiteTestFiles, suiteFolders } from './scripts/test-suites.ts';
+import { suiteFolders } from './scripts/ci/steps.ts';
+import { listSuiteTestFiles } from './scripts/test-suites.ts';
 import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-const sharingSuites = ['unit', 'integration', 'slow', 'cluster', 'procedures'];
+const sharingSuites = ['unit', 'integration', 'linux', 'slow', 'cluster', 'procedures'];
 /** Each file of these suites starts up to six nodes, or shares one installation. */
 const serialSuites = ['install', 'regions', 'region-drill'];
 const otherSuites = Object.keys(suiteFolders).filter(

@@ -85,7 +85,7 @@ function printBuffered(output: string): void {
   if (lines.length > outputLinesMax) console.log(`… and ${lines.length - outputLinesMax} more lines`);
 }
 
-function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
+export function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   if (child.pid === undefined) return;
   try {
     process.kill(-child.pid, signal);

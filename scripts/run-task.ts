@@ -1,6 +1,17 @@
 import { join } from 'node:path';
 import { repositoryRoot } from './source-tree.ts';
-import type { Tasks } from './tasks.ts';
+
+interface Task {
+  /** The program, relative to the repository root. */
+  readonly file: string;
+  /** Arguments that precede those from the command line. */
+  readonly args?: readonly string[];
+  readonly summary: string;
+  /** True if the task runs in a network namespace that has only loopback. */
+  readonly isIsolated?: boolean;
+}
+
+export type Tasks = { readonly [name: string]: Task };
 
 /**
  * Runs the task named by the first command-line argument, passing it the remaining arguments. The task replaces this

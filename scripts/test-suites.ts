@@ -1,41 +1,7 @@
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { suiteFolders } from './ci/steps.ts';
 import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
-
-/**
- * The folders of each suite, relative to the repository root. A file named `NAME.SUITE.test.ts` belongs to that suite in any
- * folder. Another file belongs to the suite of its innermost listed folder, or to `unit`. `npm test` runs `unit` and
- * `integration`; `npm run test:system` runs the others.
- */
-export const suiteFolders: { readonly [suite: string]: readonly string[] } = {
-  unit: ['test/simulator/scenarios'],
-  integration: ['test/integration'],
-  // Integration tests that take 20 s or more.
-  slow: [],
-  // Tests that start several node processes.
-  cluster: [],
-  // An operator's procedures, such as a restore or an upgrade. They start node processes many times.
-  procedures: [],
-  // Tests that need root, or programs or data that npm does not install.
-  external: [],
-  mysql: [],
-  clock: [],
-  docs: ['test/docs'],
-  console: ['test/console'],
-  harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
-  install: ['test/install'],
-  image: ['test/image'],
-  vm: ['test/vm'],
-  kubernetes: ['test/kubernetes'],
-  kubelet: ['test/kubelet'],
-  rotation: ['test/rotation'],
-  agent: ['test/agent-story'],
-  regions: ['test/regions'],
-  'region-drill': [],
-};
-
-/** The suites that `npm test` runs. */
-export const defaultSuites: readonly string[] = ['unit', 'integration'];
 
 const isRoot = process.getuid?.() === 0;
 
@@ -49,17 +15,9 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   'test/integration/telemetry/traces.external.test.ts': 1,
   // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
-  // Listening on ports 80 and 443 requires root.
-  'test/integration/node/acme-clients.external.test.ts': isRoot ? 0 : 2,
-  // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
-  'test/kubelet/csi-driver.test.ts': 20,
-  // Acting as other users requires root.
-  'test/docs/service-guides.test.ts': isRoot ? 0 : 4,
-  'test/integration/agent/api-proxy.external.test.ts': isRoot ? 0 : 30,
-  // Mounting a file system requires root.
-  'test/integration/agent/pod-volume.external.test.ts': isRoot ? 0 : 6,
-  'test/integration/agent/run-service.external.test.ts': isRoot ? 0 : 2,
-  'test/integration/audit/trail-under-load.external.test.ts': isRoot ? 0 : 1,
+  // Only root can give a link to another user, and the gate does not require root.
+  'packages/agent/src/directory/workload-directory.test.ts': isRoot ? 0 : 4,
+  'packages/cli/src/hosts/agent-files.test.ts': isRoot ? 0 : 1,
 };
 
 /** Returns the test files of the suites, relative to the repository root. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isolateNetwork } from './isolate-network.ts';
 import { runTask } from './run-task.ts';
 import { repositoryRoot } from './source-tree.ts';
-import { systemTests } from './tasks.ts';
+import { systemTests } from './ci/steps.ts';
 
 // Keep the system test, and every Node.js process that it starts, on loopback.
 const guard = new URL('./loopback-only.mjs', import.meta.url);
@@ -19,7 +19,7 @@ process.env['LOCKSTEP_TEST_LOGS'] = logs;
 runTask(
   'test:system',
   systemTests,
-  'Every test takes --workers N, the number of request workers in each node (default: 0).',
+  'Every test takes --workers N, the number of request workers in each node (default: 0).\n`.ci/run --list NAME` shows the programs and privileges that a test needs.',
 );
 
 /** Removes `--workers N` or `--workers=N` from the command line, and returns N. */

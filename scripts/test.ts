@@ -3,21 +3,21 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
+import { defaultSuites, suiteFolders } from './ci/steps.ts';
 import { isolateNetwork } from './isolate-network.ts';
 import { runStep, type CommandStep, type StepResult, signalRunningSteps } from './run-step.ts';
 import {
   allowedSkipCountsByFile,
-  defaultSuites,
   listSuiteTestFiles,
   needsNetworkNamespace,
-  suiteFolders,
 } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
 /** Timeout for the whole test run, after which it is assumed to hang. */
 const testsTimeoutMs = 60 * 60_000;
-const checkTimeoutMs = 3 * 60_000;
+/** Also only detects a hang: a type check can take several minutes on a busy machine. */
+const checkTimeoutMs = 20 * 60_000;
 
 function toolPath(name: string): string {
   return join(root, 'node_modules', '.bin', name);

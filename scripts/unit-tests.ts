@@ -4,8 +4,9 @@ import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
+import { defaultSuites, suiteFolders } from './ci/steps.ts';
 import { getWorkspaceMember } from './source-tree.ts';
-import { defaultSuites, getTestLogFolder, listSuiteTestFiles, suiteFolders } from './test-suites.ts';
+import { getTestLogFolder, listSuiteTestFiles } from './test-suites.ts';
 
 /** Contents of the result file. `skipped` has the name and reason of each skipped test. */
 export interface UnitTestCounts {
@@ -145,7 +146,8 @@ if (resultFile === undefined) {
 }
 // Unit and integration tests wait about half of the time. The other suites run clusters, whose idle nodes each use a
 // tenth of a core. Two such files on a core leave no time to start a node or to send heartbeats.
-const clusterFiles = listSuiteTestFiles(Object.keys(suiteFolders).filter((suite) => !defaultSuites.includes(suite)));
+const waitingSuites = new Set([...defaultSuites, 'slow']);
+const clusterFiles = listSuiteTestFiles(Object.keys(suiteFolders).filter((suite) => !waitingSuites.has(suite)));
 const filesPerCore = clusterFiles.some((file) => paths.some((path) => file.includes(path))) ? 1 : 2;
 const vitest = await startVitest('test', paths, {
   run: true,

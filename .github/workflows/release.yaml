@@ -9,33 +9,31 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 10
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - name: Check that every action is pinned to a commit
         run: |
-          if grep -E '^[ -]*uses:' .github/workflows/release.yaml | grep -vE '@[0-9a-f]{40}( |$)'; then
+          if grep -E '^[ -]*uses: [^.]' .github/workflows/{release,tier}.yaml | grep -vE '@[0-9a-f]{40}( |$)'; then
             echo 'Pin these actions first; see docs/operations/releases.md.' >&2
             exit 1
           fi
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
       - name: Check that the tag names this version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
-      - name: Allow user namespaces
-        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
-      - run: .ci/run install
-        env:
-          SUDO: sudo
+
+  # This job succeeds only if `.ci/run status` does.
+  test:
+    needs: check
+    uses: ./.github/workflows/tier.yaml
+    with:
+      tier: full
 
   # The build runs the code of dependencies, so it has no secrets and no permission to write.
   build:

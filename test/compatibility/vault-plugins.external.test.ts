@@ -15,7 +15,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-// Tests HashiCorp's Redis plugin. `.ci/run full` builds it; see docs/engines/vault-plugins.md to build it manually.
+// Tests HashiCorp's Redis plugin. `.ci/run setup` builds it; see docs/engines/vault-plugins.md to build it manually.
 const program = process.env['VAULT_REDIS_PLUGIN'];
 const timeoutMs = 240_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-vault-plugins-'));

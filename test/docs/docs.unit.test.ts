@@ -3,7 +3,8 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { allowedImports } from '../repository/layers.ts';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
-import { generatorTasks, systemTests } from '../../scripts/tasks.ts';
+import { systemTests } from '../../scripts/ci/steps.ts';
+import { generatorTasks } from '../../scripts/tasks.ts';
 
 const rootPages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md'];
 const pages = [

@@ -31,7 +31,7 @@ function run(
 it.for([
   // Require a systemd exposure score of at most 1.5 out of 10.
   `systemd-analyze security --offline=true --threshold=15 ${unit}`,
-  'actionlint .github/workflows/ci.yaml .github/workflows/release.yaml',
+  'actionlint .github/workflows/ci.yaml .github/workflows/release.yaml .github/workflows/tier.yaml',
   'hadolint --failure-threshold style deploy/container/Dockerfile',
   'docker-compose -f deploy/container/compose.yaml config',
   `helm lint --strict ${chart}`,

@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
-import { systemTests } from '../../scripts/tasks.ts';
-import { allowedSkipCountsByFile, suiteFolders, listSuiteTestFiles } from '../../scripts/test-suites.ts';
+import { selectSteps } from '../../scripts/ci/step.ts';
+import { defaultSuites, steps, suiteFolders, systemTests } from '../../scripts/ci/steps.ts';
+import { allowedSkipCountsByFile, listSuiteTestFiles } from '../../scripts/test-suites.ts';
 
 const files = listFilesByExtension(['.test.ts']);
 const paths = Object.values(suiteFolders).flat();
@@ -17,33 +18,18 @@ test('every listed path matches a test file', () => {
 const ciScript = join(repositoryRoot, '.ci/run');
 const readFile = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 
-interface Step {
-  readonly part: string;
-  readonly name: string;
-  readonly tools: readonly string[];
-  readonly command: string;
-}
+const gate = selectSteps(steps, ['gate']);
+const full = selectSteps(steps, ['full']);
+const long = selectSteps(steps, ['long']);
+const systemTestsInTiers = long.flatMap(({ command }) => /^npm run test:system -- (\S+)/.exec(command)?.[1] ?? []);
 
-/** Returns the steps that `.ci/run` selects for the arguments. */
-function listSteps(...args: readonly string[]): readonly Step[] {
-  const lines = execFileSync(ciScript, ['--list', ...args], { encoding: 'utf8' }).trimEnd();
-  return lines.split('\n').map((line) => {
-    const [part = '', name = '', tools = '', command = ''] = line.split('\t');
-    return { part, name, tools: tools === '-' ? [] : tools.split(','), command };
-  });
-}
-
-const gate = listSteps();
-const full = listSteps('full');
-const systemTestsInFullRun = full.flatMap(({ command }) => /^npm run test:system -- (\S+)/.exec(command)?.[1] ?? []);
-
-test('the full run has every system test', () => {
-  expect(new Set(systemTestsInFullRun)).toEqual(new Set(Object.keys(systemTests)));
+test('the long tier has every system test', () => {
+  expect(new Set(systemTestsInTiers)).toEqual(new Set(Object.keys(systemTests)));
 });
 
-test('the full run has every suite and every test file', () => {
-  const args = [...new Set(systemTestsInFullRun)].flatMap((name) => systemTests[name]?.args ?? []);
-  const suites = ['unit', 'integration', ...args.flatMap((arg) => /^--suite=(.+)/.exec(arg)?.[1] ?? [])];
+test('the long tier has every suite and every test file', () => {
+  const args = [...new Set(systemTestsInTiers)].flatMap((name) => systemTests[name]?.args ?? []);
+  const suites = [...defaultSuites, ...args.flatMap((arg) => /^--suite=(.+)/.exec(arg)?.[1] ?? [])];
   expect(full.map(({ command }) => command)).toContain('npm test');
   expect(suites.toSorted()).toEqual(Object.keys(suiteFolders).sort());
   expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
@@ -54,14 +40,33 @@ test('the gate starts with npm test, and the full run has each of its steps', ()
   expect(full.map(({ name }) => name)).toEqual(expect.arrayContaining(gate.map(({ name }) => name)));
 });
 
-test('the parts in the nightly workflow add up to the full run', () => {
-  const parts = /part: \[(.+)\]/.exec(readFile('.github/workflows/ci.yaml'))?.[1]?.split(', ') ?? [];
-  expect(parts.flatMap((part) => listSteps('full', part))).toEqual(full);
+test('the full tier omits no system test except vm', () => {
+  const names = full.map(({ command }) => command.split(' ')[4]);
+  expect(Object.keys(systemTests).filter((name) => !names.includes(name))).toEqual(['vm']);
+});
+
+test('no two steps or parts share a name, and no two steps share a command', () => {
+  const names = [...new Set(steps.map(({ part }) => part)), ...steps.flatMap(({ name, command }) => [name, command])];
+  expect(names).toEqual([...new Set(names)]);
+});
+
+test.each(['full', 'long'])('the parts of the %s tier, which the workflow runs as jobs, add up to it', (tier) => {
+  const selected = selectSteps(steps, [tier]);
+  expect(selectSteps(steps, [tier, ...selected.map(({ part }) => part)])).toEqual(selected);
+});
+
+test('the gate needs no other program, and no privilege', () => {
+  expect(gate.filter(({ tools, privilege = 'linux' }) => tools.length > 0 || privilege !== 'linux')).toEqual([]);
+});
+
+test('npm test has no file that uses /dev/full, prlimit or another loopback address as its source', () => {
+  const pattern = /'(\/dev\/full|prlimit)'|[{,] localAddress\b/;
+  expect(listSuiteTestFiles(defaultSuites).filter((file) => pattern.test(readFile(file)))).toEqual([]);
 });
 
 test('.ci/install-tools has every tool that a step needs', () => {
   const script = readFile('.ci/install-tools');
-  const tools = [...gate, ...full].flatMap((step) => step.tools);
+  const tools = steps.flatMap((step) => step.tools);
   expect(tools.filter((tool) => !script.includes(`\n${tool} `))).toEqual([]);
 });
 

@@ -15,7 +15,7 @@ import { getDefaultLoad, type RequestFactory, type Scenario } from '../vault/sce
 import { compareCost, type CostComparison, type CostSubject, pairsPerSample } from './compare-cost.ts';
 import { type MedianInterval, samplesMax, samplesMin } from './median-interval.ts';
 
-/** The commit that `.ci/run full` compares with. Advance it after a gain, or to accept a loss. */
+/** The commit that `.ci/run cost` compares with. Advance it after a gain, or to accept a loss. */
 const baselineRevision = '270b91077a541f97165af65a16e855db225e17a1';
 const burstMs = 500;
 /** Reads come first, so that the compactions after writes are not charged to them. */

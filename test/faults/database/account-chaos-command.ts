@@ -4,7 +4,7 @@ import { runDatabaseChaos } from './run-account-chaos.ts';
 const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
 
   --kills 20    number of times to kill or pause a node (usually the leader) or a database, while clients lease users of a
-                real PostgreSQL, and of MariaDB and Redis where they are installed
+                real PostgreSQL, MariaDB and Redis
   --seed N      seed for the choice of nodes and timing; default: random, and printed
   --keep        keep the cluster's directory and logs
 `;

@@ -22,13 +22,16 @@ path "sys/leases/renew" { capabilities = ["update"] }
 path "sys/leases/revoke" { capabilities = ["update"] }
 `;
 
-/** Starts PostgreSQL, and also MariaDB and Redis if they are installed. */
-export async function startDatabases(report: (line: string) => void): Promise<readonly ChaosDatabase[]> {
+/** Starts PostgreSQL, MariaDB and Redis. Throws if one of them is not installed. */
+export async function startDatabases(): Promise<readonly ChaosDatabase[]> {
   const started: ChaosDatabase[] = [];
   for (const [name, start] of Object.entries(databaseTestServers)) {
     const server = await start();
-    if (server === undefined) report(`${name} is not installed; skipping it`);
-    else started.push(createChaosDatabase(name, server));
+    if (server === undefined) {
+      await Promise.all(started.map((database) => database.stop()));
+      throw new Error(`${name} is not installed; run .ci/run setup chaos-database`);
+    }
+    started.push(createChaosDatabase(name, server));
   }
   return started;
 }

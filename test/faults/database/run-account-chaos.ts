@@ -31,7 +31,7 @@ export async function runDatabaseChaos(
   report: (line: string) => void,
 ): Promise<DatabaseChaosResult> {
   const random = createSeededRandom(options.seed);
-  const databases = await startDatabases(report);
+  const databases = await startDatabases();
   try {
     await using cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
     if (options.keep) cluster.keep();

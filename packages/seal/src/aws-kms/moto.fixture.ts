@@ -15,7 +15,7 @@ export interface MotoServer {
 const readyWithinMs = 60_000;
 const pollIntervalMs = 40;
 
-/** Returns the `moto_server` command, or undefined if it is not installed. `.ci/run full` installs it. */
+/** Returns the `moto_server` command, or undefined if it is not installed. `.ci/run setup` installs it. */
 export function findMotoServerCommand(): string | undefined {
   const program = process.env['MOTO_SERVER'] ?? 'moto_server';
   return spawnSync(program, ['--help'], { stdio: 'ignore' }).status === 0 ? program : undefined;
