@@ -16,7 +16,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
   // Only root can give a link to another user, and the gate does not require root.
-  'packages/agent/src/directory/workload-directory.test.ts': isRoot ? 0 : 4,
+  'packages/agent/src/directory/workload-directory.linux.test.ts': isRoot ? 0 : 4,
   'packages/cli/src/hosts/agent-files.test.ts': isRoot ? 0 : 1,
 };
 
