@@ -6,11 +6,7 @@ import { parseArgs } from 'node:util';
 import { defaultSuites, suiteFolders } from './ci/steps.ts';
 import { isolateNetwork } from './isolate-network.ts';
 import { runStep, type CommandStep, type StepResult, signalRunningSteps } from './run-step.ts';
-import {
-  allowedSkipCountsByFile,
-  listSuiteTestFiles,
-  needsNetworkNamespace,
-} from './test-suites.ts';
+import { allowedSkipCountsByFile, listSuiteTestFiles, needsNetworkNamespace } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');

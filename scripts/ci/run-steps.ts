@@ -84,17 +84,18 @@ async function runAndRecord(step: Step, folder: string, signal: AbortSignal): Pr
   const written = listWrittenFiles(before, after);
   const isRestored = (file: string): boolean => step.buildsRelease === true && file.endsWith('/package.json');
   const run = { tree: before.hash, step: name, command, finishedMs: Date.now(), seconds };
-  if (after.hash === before.hash && written.every(isRestored)) saveResult(folder, { ...run, ...outcome, explanation: '' });
+  if (after.hash === before.hash && written.every(isRestored))
+    saveResult(folder, { ...run, ...outcome, explanation: '' });
   else console.log(`== ${name}: the result is not stored, because files changed: ${written.slice(0, 5).join(', ')}`);
   return outcome;
 }
 
 /** Repeats the failures, because a CI service may show only the end of the output. Reports whether the run passed. */
 function printTotals(outcomes: ReadonlyMap<string, Outcome>): boolean {
-  const sum = (key: 'passed' | 'failed'): number => outcomes.values().reduce((total, each) => total + each[key], 0);
+  const sum = (key: 'passed' | 'failed'): number =>
+    [...outcomes.values()].reduce((total, each) => total + each[key], 0);
   if (sum('failed') > 0) console.log('== failures');
-  for (const [name, { failed, excerpt }] of outcomes)
-    if (failed > 0) console.log(excerpt.replace(/^/gm, `${name}: `));
+  for (const [name, { failed, excerpt }] of outcomes) if (failed > 0) console.log(excerpt.replace(/^/gm, `${name}: `));
   console.log(`${sum('passed')} passed, ${sum('failed')} failed`);
   return sum('failed') === 0 && sum('passed') > 0;
 }

@@ -25,7 +25,14 @@ interface Row extends Omit<Step, 'command' | 'tools'> {
 }
 
 const databases = ['mariadbd', 'redis-server', 'vault-plugin-database-redis'];
-const plugins = ['openbao-plugin-auth-userpass', 'openbao-plugin-secrets-ldap', 'vault-plugin-secrets-kubernetes', 'vault-plugin-secrets-openldap', 'mongodb-database-plugin', 'mongod'];
+const plugins = [
+  'openbao-plugin-auth-userpass',
+  'openbao-plugin-secrets-ldap',
+  'vault-plugin-secrets-kubernetes',
+  'vault-plugin-secrets-openldap',
+  'mongodb-database-plugin',
+  'mongod',
+];
 const controlPlane = ['etcd', 'kube-apiserver', 'kube-controller-manager'];
 const deployChecks = ['actionlint', 'docker-compose', 'hadolint', 'helm', 'promtool', 'systemd-analyze'];
 const protocolTools = ['certtool', 'gpg', 'grpcurl', 'haproxy', 'keytool', 'lego', 'pkits', 'sshd', 'tinyproxy'];
@@ -231,10 +238,12 @@ export const steps: readonly Step[] = [...rows, ...rows.flatMap(listLongVariant)
 
 /** The names that `npm run test:system` accepts. */
 export const systemTests: Tasks = Object.fromEntries(
-  rows.flatMap(({ name, test = name, summary, file = 'scripts/test.ts', suites = {}, args = [], isIsolated = false }) => {
-    const suiteArgs = Object.keys(suites).map((suite) => `--suite=${suite}`);
-    return summary === undefined ? [] : [[test, { file, args: [...suiteArgs, ...args], summary, isIsolated }]];
-  }),
+  rows.flatMap(
+    ({ name, test = name, summary, file = 'scripts/test.ts', suites = {}, args = [], isIsolated = false }) => {
+      const suiteArgs = Object.keys(suites).map((suite) => `--suite=${suite}`);
+      return summary === undefined ? [] : [[test, { file, args: [...suiteArgs, ...args], summary, isIsolated }]];
+    },
+  ),
 );
 
 /**
@@ -244,7 +253,9 @@ export const systemTests: Tasks = Object.fromEntries(
 export const suiteFolders: SuiteFolders = Object.fromEntries(rows.flatMap(({ suites = {} }) => Object.entries(suites)));
 
 /** The suites that `npm test` runs. */
-export const defaultSuites: readonly string[] = rows.flatMap(({ tier, suites = {} }) => tier === 'quick' ? Object.keys(suites) : []);
+export const defaultSuites: readonly string[] = rows.flatMap(({ tier, suites = {} }) =>
+  tier === 'quick' ? Object.keys(suites) : [],
+);
 
 function listLongVariant(row: Row): readonly Row[] {
   if (row.longOptions === undefined) return [];

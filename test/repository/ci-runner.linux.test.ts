@@ -23,7 +23,7 @@ function createCheckout(...rows: readonly Partial<Step>[]) {
   const main = join(folder, 'main.mjs');
   writeFileSync(
     main,
-    `const { runCommand } = await import('${new URL('../../scripts/ci/command.ts', import.meta.url).href}');
+    `const { runCommand } = await import(${JSON.stringify(new URL('../../scripts/ci/command.ts', import.meta.url))});
     process.exitCode = await runCommand(process.cwd(), ${JSON.stringify(steps)}, process.argv.slice(2));`,
   );
   const run = (...args: string[]) => spawnSync(process.execPath, [main, ...args], options);
@@ -111,7 +111,10 @@ test('imports the results of a copy without a repository, and nothing from an in
   const invalid = { tree: '../x', step: '../x', command: 'true --short', failed: -1, passed: 0, finishedMs: 8e15 };
   for (const [field, value] of Object.entries(invalid)) {
     writeFileSync(join(target.folder, 'bad'), JSON.stringify([valid, { ...valid, [field]: value }]));
-    expect(target.run('import', '../bad')).toMatchObject({ status: 2, stderr: expect.stringContaining(`bad: ${field}`) });
+    expect(target.run('import', '../bad')).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining(`bad: ${field}`),
+    });
   }
   expect(target.listStates()).toEqual(['not run']);
   expect([target.run('import', exported).status, target.run('status').status]).toEqual([0, 0]);

@@ -26,7 +26,7 @@ export interface ProbeOptions {
   readonly isShared: boolean;
   /** Segments to add to the path. */
   readonly segments: readonly string[];
-  /** Whether to generate every probe instead of the subset that the CI gate runs. */
+  /** Whether to generate every probe instead of the subset that the full tier runs. */
   readonly isExhaustive: boolean;
 }
 

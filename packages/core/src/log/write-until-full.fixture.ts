@@ -3,7 +3,7 @@ import { openLevelLog } from './level-log.ts';
 import { createBatch, createEntry, threeVoters } from './log-samples.fixture.ts';
 
 /*
- * Child process that level-log.test.ts runs with a file size limit. It writes entries until a write fails, attempts a
+ * Child process that the log test runs with a file size limit. It writes entries until a write fails, attempts a
  * few more, and prints each callback.
  */
 
