@@ -1,5 +1,6 @@
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
-import { type Call, createRouteFactory, type Decision, type Route, type RouteDefinition } from './engine.ts';
+import { type Call, createRouteFactory, type Decision, defineEngine, type Engine, type EngineSpec, type Route, type RouteDefinition } from './engine.ts';
+import { assertionPrefix } from './errors.ts';
 import type { Fields, FieldValues } from './fields.ts';
 
 /** The result of a built-in route's handler. */
@@ -29,4 +30,12 @@ export function createBuiltInRouteFactory<Fact>(): <S extends Fields>(
 /** Sets {@link BuiltInRouteMembers.isNamespaced} on each route. */
 export function allowInNamespaces<Fact>(routes: readonly Route<Fact>[]): readonly Route<Fact>[] {
   return routes.map((route) => ({ ...route, isNamespaced: true }));
+}
+
+/** Defines routes for a built-in mount whose own engine applies their facts. */
+export function defineRoutes<Fact>(spec: Omit<EngineSpec<Fact>, 'apply'>): Engine {
+  const apply = (): never => {
+    throw new Error(`${assertionPrefix}the routes of "${spec.kind}" apply no facts`);
+  };
+  return defineEngine({ ...spec, apply });
 }

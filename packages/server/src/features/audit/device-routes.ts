@@ -1,5 +1,5 @@
 // The Vault-compatible `sys/audit` routes, covering cluster-wide devices and those in this node's configuration.
-import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { type Call, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -11,6 +11,7 @@ import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { type AuditPathResolver, createAuditQueryRoute } from './query-route.ts';
 import { formatAuditDeviceOptions, type AuditDeviceConfig } from './prepare-device.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface AuditRouteOptions {
   /** Devices defined in this node's configuration. */
@@ -27,7 +28,7 @@ const route = createRouteFactory<AuditFact>();
 const path = textField({ description: 'Name of the device', required: true, max: 128 });
 
 export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
-  return defineEngine<AuditFact>({
+  return defineRoutes<AuditFact>({
     kind: 'audit',
     description: 'audit devices',
     facts: auditFacts,
@@ -38,9 +39,6 @@ export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
       hashRoute(options),
       createAuditQueryRoute(options.search, options.resolvePath),
     ],
-    apply: () => {
-      throw new Error('invariant broken: audit facts must be applied by the audit mount');
-    },
   });
 }
 

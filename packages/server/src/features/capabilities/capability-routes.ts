@@ -1,14 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { findTokenByAccessor, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
-import {
-  type Call,
-  defineEngine,
-  type Engine,
-  type Reply,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Engine, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -19,7 +12,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
-import { allowInNamespaces } from '@lockstep/contract/built-in-route';
+import { allowInNamespaces, defineRoutes } from '@lockstep/contract/built-in-route';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
@@ -40,7 +33,7 @@ type Paths = { readonly paths: readonly string[]; readonly path: readonly string
 
 /** Returns the read-only routes that report a token's capabilities and explain denied requests. */
 export function capabilityRoutes(runtime: Authorizer): Engine {
-  return defineEngine<never>({
+  return defineRoutes<never>({
     kind: 'capabilities',
     description: 'token capabilities',
     vaultFields: [
@@ -59,7 +52,6 @@ export function capabilityRoutes(runtime: Authorizer): Engine {
       ...readOnlySysRoutes(runtime),
       createMountConditionsRoute(runtime),
     ],
-    apply: neverRecorded,
   });
 }
 

@@ -1,6 +1,6 @@
 // START HERE: the routes under sys/cluster and their Vault-compatible equivalents.
 import { aliasField } from '@lockstep/contract/canonical';
-import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField, refuseNull, refuseNulls } from '@lockstep/contract/fields';
 import type { NodeId } from '@lockstep/contract/ids';
@@ -20,6 +20,7 @@ import { buildMembersReply } from './member-replies.ts';
 import { buildRecoveryHistoryReply } from '../../apply/recoveries.ts';
 import { finishUpgrade, getUpgradeStatus, buildUpgradeReply } from './upgrade.ts';
 import { buildHaStatusReply, buildRaftConfigurationReply } from './vault-raft.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'rules'> {
   readonly consensus: Consensus;
@@ -48,7 +49,7 @@ const serverId = textField({ description: 'Id or name of the member', required: 
 
 /** Returns the routes that read and change cluster membership. Their writes are stored in the system mount. */
 export function memberRoutes(options: MemberRouteDependencies): Engine {
-  return defineEngine<SystemFact>({
+  return defineRoutes<SystemFact>({
     kind: 'members',
     description: 'cluster membership',
     facts: systemFacts,
@@ -70,9 +71,6 @@ export function memberRoutes(options: MemberRouteDependencies): Engine {
       ...joinRoutes({ ...options, rules: () => buildChangeDependencies(options).rules }),
       ...vaultRoutes(options),
     ],
-    apply: () => {
-      throw new Error('invariant broken: facts of members are applied by the system’s mount');
-    },
   });
 }
 

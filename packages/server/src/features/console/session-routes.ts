@@ -3,7 +3,7 @@ import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import { revokeToken } from '@lockstep/auth/token/revoke-token';
 import { isSessionCredential } from '@lockstep/auth/token/session-credential';
-import { type Call, createRouteFactory, defineEngine, type Engine, type Reply } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Engine, type Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { rootPolicyName } from '@lockstep/policy/built-in';
@@ -15,6 +15,7 @@ import { readScope } from '../../request/scope.ts';
 import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../request/session-cookie.ts';
 import type { RequestContext } from '../../request/admitted-request.ts';
 import type { UseObserver } from '../../request/inventory/use-recorder.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 /** Builds that write an earlier fact version do not accept the cookie. */
 const sessionFactVersion = 6;
@@ -27,7 +28,7 @@ const revokeSelf = { path: 'auth/token/revoke-self' };
 export function sessionRoutes(runtime: TokenVerifier): Engine {
   const findCallerToken = ({ presentedToken, now }: Call): Token | undefined =>
     presentedToken && findValidToken(runtime, presentedToken, now);
-  return defineEngine<TokenFact>({
+  return defineRoutes<TokenFact>({
     kind: 'console',
     description: 'console sessions',
     facts: tokenFacts,
@@ -60,9 +61,6 @@ export function sessionRoutes(runtime: TokenVerifier): Engine {
         },
       }),
     ],
-    apply: () => {
-      throw new Error('tokens are applied by their engine');
-    },
   });
 }
 

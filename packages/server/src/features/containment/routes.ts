@@ -4,7 +4,7 @@ import { type Containment, type TokenFact, tokenFacts } from '@lockstep/auth/tok
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import type { ContainmentList } from '@lockstep/contract/containment-reports';
 import { parseDuration } from '@lockstep/contract/duration';
-import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, integerField, listField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { PageRequest } from '@lockstep/contract/list-page';
@@ -21,6 +21,7 @@ import { pageSizeMax, reasonLengthMax } from './limits.ts';
 import { dismissItems, release, rotateAccounts } from './remedies.ts';
 import { formatContainment, readStatus } from './status.ts';
 import { scanContainments } from './store.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 const route = createRouteFactory<TokenFact>();
 const common = {
@@ -57,7 +58,7 @@ const containFields = refuseNulls({
 
 /** Returns the routes. They use the token store's state. */
 export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {
-  return defineEngine<TokenFact>({
+  return defineRoutes<TokenFact>({
     kind: 'containment',
     description: 'containment of stolen credentials',
     facts: tokenFacts,
@@ -89,9 +90,6 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
       }),
       ...followUpRoutes(runtime),
     ],
-    apply: () => {
-      throw new Error('containments are applied by the token engine');
-    },
   });
 }
 

@@ -1,4 +1,4 @@
-import { defineEngine, type Engine } from '@lockstep/contract/engine';
+import type { Engine } from '@lockstep/contract/engine';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
@@ -7,12 +7,13 @@ import type { ExternalSigner } from './external-signer.ts';
 import { createHealthRoute } from './health-route.ts';
 import { createKeyRoutes, grantRoutes } from './key-routes.ts';
 import { defineWriteVerifier, type Members } from './verify-write.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 /** Returns the routes of `sys/external-keys`, which follow those of OpenBao 2.7. */
 export function createExternalKeyRoutes(runtime: LogWriter, signer: ExternalSigner, members: Members): Engine {
   const verifier = defineWriteVerifier(signer, members);
   const configs = 'configs/*|regions/*';
-  return defineEngine<SystemFact>({
+  return defineRoutes<SystemFact>({
     kind: 'external-keys',
     description: 'keys in an HSM or KMS',
     facts: systemFacts,
@@ -37,8 +38,5 @@ export function createExternalKeyRoutes(runtime: LogWriter, signer: ExternalSign
       ...grantRoutes,
       createHealthRoute(runtime, signer, members),
     ],
-    apply: () => {
-      throw new Error('invariant broken: the system engine applies the facts of external keys');
-    },
   });
 }

@@ -1,7 +1,7 @@
 // START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
 import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { hostPrefix } from '@lockstep/auth/identity/hosts/records';
-import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { assert, fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
 import { integerField, textField } from '@lockstep/contract/fields';
@@ -16,6 +16,7 @@ import { inviteHost } from './invite-host.ts';
 import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
 import { listHosts } from './read-hosts.ts';
 import { expireInvitation, removeHost } from './remove-host.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface HostRouteDependencies {
   readonly consensus: Pick<Consensus, 'status'>;
@@ -45,7 +46,7 @@ const listFields = {
 
 /** Returns the routes. They use the identity store's state. */
 export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies): Engine {
-  return defineEngine<IdentityFact>({
+  return defineRoutes<IdentityFact>({
     kind: 'hosts',
     description: 'enrolled hosts',
     facts: identityFacts,
@@ -83,9 +84,6 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
       }),
       ...createSelfRoutes(runtime, deps),
     ],
-    apply: () => {
-      throw new Error('hosts are applied by the identity engine');
-    },
   });
 }
 

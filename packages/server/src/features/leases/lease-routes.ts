@@ -1,17 +1,9 @@
-import {
-  type Call,
-  type Decision,
-  defineEngine,
-  type Engine,
-  type Reply,
-  type Route,
-  withAliases,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Engine, type Reply, type Route, withAliases } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
-import { allowInNamespaces, createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
+import { allowInNamespaces, createBuiltInRouteFactory, defineRoutes } from '@lockstep/contract/built-in-route';
 import type { EngineRunner, StateReader } from '../../request/runtime-interfaces.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
@@ -37,7 +29,7 @@ type PrefixRevocationHook = (
  * that issued each lease.
  */
 export function leaseRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocationHook): Engine {
-  return defineEngine<LeaseFact>({
+  return defineRoutes<LeaseFact>({
     kind: 'lease',
     description: 'lease lookup, renewal and revocation',
     facts: leaseFacts,
@@ -51,9 +43,6 @@ export function leaseRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevoca
       ]),
       ...leaseMaintenanceRoutes(runtime),
     ],
-    apply: () => {
-      throw new Error('leases are applied by their engine, not by its routes');
-    },
   });
 }
 

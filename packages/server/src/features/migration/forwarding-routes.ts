@@ -1,11 +1,4 @@
-import {
-  type Call,
-  type Decision,
-  defineEngine,
-  type Engine,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -36,6 +29,7 @@ import {
 } from './limits.ts';
 import { buildRevertFacts, buildSwitchFacts, startStateTracking } from './mount-state.ts';
 import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 type Runtime = Pick<StateReader, 'areExternalCallsAllowed' | 'state'>;
 
@@ -44,7 +38,7 @@ const tokenLengthMax = 512;
 
 /** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
 export function forwardingRoutes(runtime: Runtime): Engine {
-  return defineEngine<ForwardingFact>({
+  return defineRoutes<ForwardingFact>({
     kind: 'forwarding',
     description: 'request forwarding to the source Vault',
     facts: forwardingFacts,
@@ -52,9 +46,6 @@ export function forwardingRoutes(runtime: Runtime): Engine {
     due: expireHold,
     // These routes schedule no jobs that change external systems, so the jobs need not pause after a snapshot restore.
     isSelfContained: true,
-    apply: () => {
-      throw new Error('forwarding facts are applied by the forwarding engine, not by its routes');
-    },
   });
 }
 

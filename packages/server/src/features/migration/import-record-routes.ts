@@ -1,4 +1,4 @@
-import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { refuseNulls, textField } from '@lockstep/contract/fields';
@@ -16,6 +16,7 @@ import {
 } from './mount-state.ts';
 import { createStagingRoutes } from './staging-routes.ts';
 import { createTakeOverRoute, type InstanceWaiter } from './take-over-route.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 type Runtime = Pick<StateReader, 'state'>;
 
@@ -23,7 +24,7 @@ const route = createRouteFactory<SystemFact>();
 
 /** Returns the `sys/import` routes, through which `lockstep import vault` records what came from the source Vault. */
 export function importRecordRoutes(runtime: LogWriter, awaitInstances: InstanceWaiter): Engine {
-  return defineEngine<SystemFact>({
+  return defineRoutes<SystemFact>({
     kind: 'import',
     description: 'records of imported mounts and objects',
     facts: systemFacts,
@@ -35,9 +36,6 @@ export function importRecordRoutes(runtime: LogWriter, awaitInstances: InstanceW
       ...createStagingRoutes(runtime),
       createTakeOverRoute(runtime, awaitInstances),
     ],
-    apply: () => {
-      throw new Error('import records are applied by the system engine, not by their routes');
-    },
   });
 }
 

@@ -1,13 +1,5 @@
-import {
-  type Call,
-  type Decision,
-  type Engine,
-  type Route,
-  createRouteFactory,
-  defineEngine,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { applyNamespaceFact } from '@lockstep/engine-system/namespaces/apply';
 import { booleanField, objectField, textField, patchObjectField } from '@lockstep/contract/fields';
 import {
   findChildNamespace,
@@ -16,7 +8,7 @@ import {
 } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
-import { allowInNamespaces } from '@lockstep/contract/built-in-route';
+import { allowInNamespaces, defineRoutes } from '@lockstep/contract/built-in-route';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
@@ -34,7 +26,7 @@ const path = 'namespaces/:name*';
 
 /** Returns the routes of `sys/namespaces`. Each acts only on descendants of the request's namespace. */
 export function namespaceRoutes(runtime: TokenVerifier): Engine {
-  return defineEngine<NamespaceFact>({
+  return defineRoutes<NamespaceFact>({
     kind: 'namespace',
     description: 'namespaces',
     facts: namespaceFacts,
@@ -59,7 +51,6 @@ export function namespaceRoutes(runtime: TokenVerifier): Engine {
       ...defaultQuotaRoutes,
       ...accessRoutes(runtime),
     ],
-    apply: applyNamespaceFact,
   });
 }
 

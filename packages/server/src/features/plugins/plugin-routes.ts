@@ -1,13 +1,6 @@
 import { basename } from 'node:path';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
-import {
-  type Call,
-  type Decision,
-  defineEngine,
-  type Engine,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -25,6 +18,7 @@ import { version as ownVersion } from '../../version.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
 import { getFullPath } from './plugin-mount.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 type HostState = Pick<StateReader, 'state'>;
 
@@ -48,7 +42,7 @@ const registration = {
 
 /** Returns the `sys/plugins` routes, which manage the catalog, followed by `others`. */
 export function pluginRoutes(runtime: HostState, plugins: PluginCatalog, others: readonly Route<SystemFact>[]): Engine {
-  return defineEngine<SystemFact>({
+  return defineRoutes<SystemFact>({
     kind: 'plugins',
     description: 'plugin catalog',
     facts: systemFacts,
@@ -60,9 +54,6 @@ export function pluginRoutes(runtime: HostState, plugins: PluginCatalog, others:
       ),
     ],
     routes: [...readRoutes(plugins), ...writeRoutes(runtime, plugins), ...others],
-    apply: () => {
-      throw new Error('invariant broken: facts of plugins are applied by the system’s mount');
-    },
   });
 }
 

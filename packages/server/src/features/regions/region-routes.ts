@@ -1,5 +1,5 @@
 // START HERE: the routes under sys/regions. Autopilot carries out a switch; see core/src/regions/switch-step.ts.
-import { type Call, createRouteFactory, defineEngine, type Engine } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, refuseNull, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -20,6 +20,7 @@ import type { RegionSealCheck } from '../seals/region-seals.ts';
 import { fetchMembers, requestMembershipChange } from '../cluster/leader-requests.ts';
 import { primaryChangeAttemptsMax } from '../cluster/limits.ts';
 import { buildRegionsReply, buildSwitchReply } from './region-replies.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface RegionRouteDependencies {
   readonly consensus: Consensus;
@@ -38,7 +39,7 @@ const checkSealsField = booleanField({
 
 /** Returns the routes that read the regions and change the primary. They change the member list, not the state. */
 export function regionRoutes(deps: RegionRouteDependencies): Engine {
-  return defineEngine<SystemFact>({
+  return defineRoutes<SystemFact>({
     kind: 'regions',
     description: 'regions',
     facts: systemFacts,
@@ -78,9 +79,6 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
         },
       }),
     ],
-    apply: () => {
-      throw new Error('invariant broken: the routes of regions record no facts');
-    },
   });
 }
 

@@ -1,5 +1,5 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
-import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
 import {
   bodyField,
@@ -22,6 +22,7 @@ import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
 import { runRevocationTimer } from './revoke-tokens.ts';
 import { confirmService, deleteService, writeService } from './write-service.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 const route = createRouteFactory<ServiceFact>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
@@ -43,7 +44,7 @@ const writeFields = {
 
 /** Returns the routes. They use the state of the namespace's service mount. */
 export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly Route<never>[]): Engine {
-  return defineEngine<ServiceFact>({
+  return defineRoutes<ServiceFact>({
     kind: serviceEngine.kind,
     description: serviceEngine.description,
     facts: serviceFacts,
@@ -55,9 +56,6 @@ export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly 
     ],
     due: (call, key) => runRevocationTimer(runtime, call, key),
     timers: [{ prefix: '', class: 'exempt' }],
-    apply: () => {
-      throw new Error('services are applied by the service engine');
-    },
   });
 }
 

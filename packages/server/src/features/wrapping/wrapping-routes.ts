@@ -2,9 +2,9 @@ import { parseExactJson } from '@lockstep/contract/json';
 import { type Token, expectUseLeft, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
-import { type Call, type Decision, defineEngine, type Engine, type Reply, type Route } from '@lockstep/contract/engine';
+import type { Call, Decision, Engine, Reply, Route } from '@lockstep/contract/engine';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
-import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
+import { createBuiltInRouteFactory, defineRoutes } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
@@ -22,7 +22,7 @@ const route = createBuiltInRouteFactory<TokenFact>();
 
 /** Returns the `sys/wrapping` routes. They write to the token store's state, because unwrapping revokes a token. */
 export function wrappingRoutes(runtime: TokenVerifier): Engine {
-  return defineEngine<TokenFact>({
+  return defineRoutes<TokenFact>({
     kind: 'wrapping',
     description: 'response wrapping',
     facts: tokenFacts,
@@ -63,9 +63,6 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
       }),
       ...lookupRoutes(runtime),
     ],
-    apply: () => {
-      throw new Error('tokens are applied by their engine');
-    },
   });
 }
 

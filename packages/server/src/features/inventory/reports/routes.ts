@@ -7,13 +7,7 @@ import type {
   TightenRequest,
   UnusedRequest,
 } from '@lockstep/contract/access-reports';
-import {
-  createRouteFactory,
-  defineEngine,
-  type Engine,
-  type Route,
-  type RouteDefinition,
-} from '@lockstep/contract/engine';
+import { createRouteFactory, type Engine, type Route, type RouteDefinition } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   durationField,
@@ -41,6 +35,7 @@ import { reportPrincipal } from './principal-report.ts';
 import { type ReportDependencies, runReport } from './run-report.ts';
 import { reportTightened } from './tighten-report.ts';
 import { reportUnused } from './unused-report.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 /** Returns the read-only routes under `sys/access`. `contract/access-reports.ts` declares their responses. */
 export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {
@@ -50,13 +45,12 @@ export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMe
     queues: new TenantQueryQueues(),
     unusedQueues: new TenantQueryQueues(),
   };
-  return defineEngine<never>({
+  return defineRoutes<never>({
     kind: 'access',
     description: 'access reports',
     facts: { encode: neverRecorded, decode: neverRecorded },
     standby: { ordinaryWrites: ['*'] },
     routes: reports.map((createRoute) => createRoute(dependencies)),
-    apply: neverRecorded,
   });
 }
 
