@@ -73,3 +73,6 @@ export const joinRateLimitAddressesMax = 1_024;
 
 /** Time after a promotion in which the region's other nodes may join again without an invitation. */
 export const rejoinWindowMs: number = 7 * 86_400_000;
+
+/** Delay between attempts to write the cluster CA and the members' roles back after a restore. */
+export const membershipWriteRetryMs = 1_000;

@@ -6,7 +6,7 @@ import type { CarryoverRuntime } from '../containment/carryover.ts';
 import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import { MembershipPreserver, type MembershipPreserverOptions } from './restore/membership-carryover.ts';
+import { MembershipPreserver, type MembershipPreserverOptions } from '../cluster/membership-carryover.ts';
 import { RestoreFileStore } from './restore/restore-file-store.ts';
 import { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import { RestoreInstaller, type RestorePeerTransport } from './restore/restore-installer.ts';

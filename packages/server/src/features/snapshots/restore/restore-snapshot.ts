@@ -21,7 +21,7 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
-import type { MembershipPreserver } from './membership-carryover.ts';
+import type { MembershipPreserver } from '../../cluster/membership-carryover.ts';
 import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';

@@ -7,11 +7,11 @@ import { readClusterCa, readDesiredMemberRole } from '@lockstep/engine-system/cl
 import { type ClusterCa, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engine-system/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
-import { requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter } from '../../../request/runtime-interfaces.ts';
+import { decodeTransaction, encodeTransaction } from '../../apply/transaction.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '@lockstep/storage/snapshot-archive/write-new-file';
-import { restoreRetryMs } from './limits.ts';
+import { membershipWriteRetryMs } from './limits.ts';
 
 export interface MembershipPreserverOptions {
   readonly dataDirectory: string;
@@ -126,7 +126,7 @@ export class MembershipPreserver {
       if (!(error instanceof LockstepError) && !this.#isClosed) this.#options.onFault(error);
     }
     if (this.#isClosed) return;
-    this.#stopTimer = this.#options.setTimer(restoreRetryMs, () => {
+    this.#stopTimer = this.#options.setTimer(membershipWriteRetryMs, () => {
       this.#attempt = this.#tryFinish();
     });
   }
