@@ -200,9 +200,23 @@ describe('the server', () => {
     expect(formatEdges(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
   });
 
+  it('registers the one export of each feature folder', () => {
+    const folders = new Set(
+      [...paths].flatMap((path) => /^packages\/server\/src\/features\/[^/]+\//.exec(path)?.[0] ?? []),
+    );
+    const listed = internal.filter(({ from }) => from === `${source}node/register-features.ts`).map(({ to }) => to);
+    expect(listed.toSorted()).toEqual([...folders].map((folder) => `${folder}feature.ts`).sort());
+    for (const { path, text } of files.filter((file) => listed.includes(file.path)))
+      expect(text.match(/^export .*/gm), path).toEqual([expect.stringMatching(/^export const \w+: Feature\b/)]);
+  });
+
   it('has no import cycle between sibling folders, such as features', () => {
     const graph = new Map<string, string[]>();
-    for (const edge of internal) {
+    // A feature.ts only assembles, as `node` does. No other module of a feature may import one.
+    const isAssembly = (path: string): boolean => path.endsWith('/feature.ts');
+    const others = internal.filter(({ from }) => !isAssembly(from));
+    expect(formatEdges(others.filter(({ from, to }) => isAssembly(to) && from.includes('/features/')))).toEqual([]);
+    for (const edge of others) {
       const from = posix.dirname(edge.from).split('/');
       const to = posix.dirname(edge.to).split('/');
       const fork = from.findIndex((name, index) => name !== to[index]);

@@ -15,14 +15,12 @@ import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import type { Clock } from '@lockstep/core/clocks/timings';
 import { Barrier } from '@lockstep/seal/barrier';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
-import { createAuditDeviceRoutes } from '@lockstep/server/features/audit/device-routes';
 import type { AuditSubsystem } from '@lockstep/server/node/open-audit';
 import { RequestAuditor } from '@lockstep/server/request/audit/request-auditor';
 import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { MemberQueries } from '@lockstep/server/background/member-queries';
-import { defineRegionSealCheck } from '@lockstep/server/features/seals/region-seals';
 import { createReplicatedLog, type ReplicatedLog } from '@lockstep/server/request/replicated-log';
 import { Runtime } from '@lockstep/server/request/runtime';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
@@ -35,7 +33,6 @@ import { RestoreInstaller } from '@lockstep/server/features/snapshots/restore/re
 import { SealController } from '@lockstep/server/apply/seal-controller';
 import { version } from '@lockstep/server/version';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
-import { type FeatureOptions, registerFeatures } from '@lockstep/server/node/register-features';
 import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { waitUntil } from './wait.ts';
@@ -43,6 +40,13 @@ import { TurnScheduler } from '@lockstep/server/request/overload/turn-scheduler'
 import type { FlushMembers } from '@lockstep/server/features/inventory/uses/evidence';
 import { defineMemberFlush } from '@lockstep/server/features/inventory/uses/flush-members';
 import { UseWriter } from '@lockstep/server/features/inventory/uses/use-writer';
+import { NodeFeatures } from '@lockstep/server/node/open-features';
+import type { NodeComponents } from '@lockstep/server/features/feature';
+import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
+import { CeremonyRequestHandler } from '@lockstep/server/features/seals/ceremony-rpc';
+import { nodeRoutes } from '@lockstep/server/node/node-routes';
+import { clearUnsavedUses } from '@lockstep/server/disk/unsaved-uses-file';
+import { type LeaderTask, LeaderTaskRunner } from '@lockstep/server/background/leader-tasks';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordReplayNodeId: NodeId = NodeId(1);
@@ -114,7 +118,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const record = state.controlRecord;
   if (record !== undefined) sealController.adopt(decodeActiveSealConfiguration(record));
   await sealController.autoUnseal(new AbortController().signal);
-  const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
+  const { audit, auditDevices } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
   const replicatedLog = createReplicatedLog(consensus, pendingWrites);
   const runtime = new Runtime({
@@ -128,7 +132,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     environment: {},
     random: randomBytes,
     clusterId: options.clusterId,
-    features: (created) => createFeatures(created, options, { consensus, sealController, auditRoutes }),
+    features: (created) => createFeatures(created, options, { ...components, consensus, auditDevices, clock }),
     loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),
     logFault: rethrow,
   });
@@ -155,37 +159,47 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   };
 }
 
+/** Creates the features without starting them, so that the node writes nothing in the background. */
 function createFeatures(
   runtime: Runtime,
   options: RecordReplayNodeOptions,
-  {
-    consensus,
-    sealController,
-    auditRoutes,
-  }: Pick<RecordReplayNode, 'consensus' | 'sealController'> & Pick<FeatureOptions, 'auditRoutes'>,
+  parts: Pick<RecordReplayNode, (keyof RecordReplayNode & keyof NodeComponents) | 'clock'> &
+    Pick<NodeComponents, 'auditDevices'>,
 ): Runtime['features'] {
-  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
+  const { clusterId, directory: dataDirectory } = options;
+  const refuse = (): never => rethrow(new Error('a recorded node has no peers'));
   const plugins = { databasePlugins: [], pluginDirectory: undefined };
-  const peers = { memberQueries: new MemberQueries(rethrow), consensus };
-  const checkSeals = defineRegionSealCheck({ ...peers, sealController });
-  const flushMembers = createUseFlush(runtime, consensus);
-  const signer = {
-    config: { pkcs11: { libraries: new Map() } },
+  const write = (line: string): void => (line.includes('use-recording-failed') ? rethrow(new Error(line)) : undefined);
+  const features = new NodeFeatures(runtime, {
+    ...parts,
+    config: { clusterId, dataDirectory, node: { name: '' }, pkcs11: { libraries: new Map() }, ...plugins },
+    clusterName: clusterId,
+    wallMs: parts.clock.wallMs,
+    setTimer: parts.clock.setTimer,
+    log: createLogger({ node: '', wallMs: () => 0, write }),
+    opened: new AsyncDisposableStack(),
+    metrics: new Metrics(),
     pkcs11: new Pkcs11Libraries({}),
-    metrics: { recordExternalSignature: () => undefined },
-  };
-  const features = registerFeatures(runtime, {
-    ...peers,
-    ...signer,
-    auditRoutes,
-    plugins,
-    sealController,
-    log: createLogger({ node: '', wallMs: () => 0, write: () => undefined }),
-    members,
-    checkSeals,
-    flushMembers,
-  });
+    memberQueries: new MemberQueries(rethrow),
+    ceremonyHandler: new CeremonyRequestHandler(rethrow),
+    promoter: { survey: refuse, promote: refuse },
+    pull: refuse,
+    readBootstrapCa: () => undefined,
+    isCaughtUp: () => true,
+    requireState: () => undefined,
+  }).createHooks(nodeRoutes);
+  clearUnsavedUses(dataDirectory);
   return { ...features, mounts: [...features.mounts, ...(options.mounts?.(runtime) ?? [])] };
+}
+
+/** Runs leader tasks on a node that has none of its own. */
+export function startLeaderTasks(
+  node: RecordReplayNode,
+  tasks: readonly LeaderTask[],
+  write: (line: string) => void = () => undefined,
+): LeaderTaskRunner {
+  const log = createLogger({ node: '', wallMs: () => 0, write });
+  return new LeaderTaskRunner({ ...node, log, setTimer: node.clock.setTimer }, tasks);
 }
 
 /** Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes. */
@@ -343,25 +357,14 @@ function rethrow(error: unknown): never {
 async function openFileAudit(
   directory: string,
   options: { readonly sealController: SealController; readonly wallMs: () => number },
-): Promise<Pick<AuditSubsystem, 'audit' | 'auditRoutes'>> {
+): Promise<Pick<AuditSubsystem, 'audit' | 'auditDevices'>> {
   const writer = await openFileWriter(join(directory, 'audit.log'));
   const trail = new AuditTrail({ writer, wallMs: options.wallMs, run: randomUUID() });
   const lines = new AuditBroker([{ name: 'file', form: defaultLineFormat, trail }]);
   const audit = new RequestAuditor({ lines, sealController: options.sealController });
   // Use a stub, so that the audit devices that the scenario enables are never opened.
-  const devices = { try: () => Promise.resolve() };
+  const devices = { try: () => Promise.resolve(), sync: () => Promise.resolve(), heads: () => [] };
   const fingerprint = (text: string): string => audit.fingerprint(text);
   const search = (): Promise<never> => Promise.reject(new Error('a recorded node has no audit search'));
-  return {
-    audit,
-    auditRoutes: () =>
-      createAuditDeviceRoutes({
-        resolvePath: (_call, _namespace, path) => path,
-        configured: [],
-        devices,
-        fingerprint,
-        search,
-        newId: randomUUID,
-      }),
-  };
+  return { audit, auditDevices: { configured: [], devices, fingerprint, search } };
 }

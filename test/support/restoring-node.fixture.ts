@@ -9,6 +9,7 @@ import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } fr
 import { readRecording, oldestRecording } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
 import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
+import { carryContainments } from '@lockstep/server/features/containment/carryover';
 
 const recording = oldestRecording;
 export const recordedClusterId: string = readRecording(recording).clusterId;
@@ -38,13 +39,12 @@ export async function openRestoreTestNode(
   const restorer = new SnapshotRestorer({
     clusterId,
     state,
-    runtime,
     sealController,
     consensus,
     pendingWrites,
     folder,
     restores,
-    carryover: { preserveAcross: (restore) => restore() },
+    carryovers: [carryContainments(runtime)],
     pull: () => ({ cancel: () => undefined }),
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,

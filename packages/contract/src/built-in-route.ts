@@ -1,5 +1,14 @@
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
-import { type Call, createRouteFactory, type Decision, defineEngine, type Engine, type EngineSpec, type Route, type RouteDefinition } from './engine.ts';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type EngineSpec,
+  type Route,
+  type RouteDefinition,
+} from './engine.ts';
 import { assertionPrefix } from './errors.ts';
 import type { Fields, FieldValues } from './fields.ts';
 

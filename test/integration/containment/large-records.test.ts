@@ -27,7 +27,7 @@ const record = (facts: readonly FactRecord[]) =>
   runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
 const readStatus = async (principal: string) => (await write('sys/containment/status', { principal })).data;
 const flushMembers = createUseFlush(runtime, node.consensus);
-const scan = () => new ContainmentScanner({ runtime, flushMembers, signal: new AbortController().signal }).run();
+const scan = () => new ContainmentScanner({ runtime, flushMembers }).run(new AbortController().signal);
 await write('sys/cluster/upgrade');
 const { factVersion } = runtime;
 

@@ -48,9 +48,11 @@ test('older tokens match by entity and parent, also after the restore of a snaps
   const scanner = new ContainmentScanner({
     runtime,
     flushMembers: createUseFlush(runtime, consensus),
-    signal: new AbortController().signal,
   });
-  expect([await scanner.run(), await scanner.run()]).toEqual([true, false]);
+  expect([await scanner.run(new AbortController().signal), await scanner.run(new AbortController().signal)]).toEqual([
+    true,
+    false,
+  ]);
   expect(await readStatus()).toMatchObject({
     is_resolved: false,
     revoked: { tokens: 2, secret_ids: 1 },

@@ -19,6 +19,7 @@ import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
+  startLeaderTasks,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { maintainClusterTime } from '@lockstep/server/features/time/maintain-time';
@@ -33,6 +34,7 @@ const faults: unknown[] = [];
 let node: RecordReplayNode;
 let rootToken: string;
 let backpressure: ExpiryBackpressure;
+let runner: ReturnType<typeof startLeaderTasks>;
 let jobs: ScheduledJobWorker;
 
 beforeAll(async () => {
@@ -56,13 +58,14 @@ beforeAll(async () => {
   const onRemoved = backpressure.removals.recordRemoval;
   const onFault = (error: unknown): void => void faults.push(error);
   jobs = new ScheduledJobWorker({ runtime: node.runtime, log, shouldRun: () => true, onFault, onRemoved });
+  runner = startLeaderTasks(node, [jobs]);
 });
 
 // Without checkpoints, the time that the tests skip would add up to a gap, and the PKI tidy would wait.
 beforeEach(async () => void (await maintainClusterTime(node.runtime, log, performance.now() + 10_000)));
 
 afterAll(async () => {
-  await jobs.close();
+  await runner.close();
   await node.close();
   folder.remove();
   expect(faults).toEqual([]);

@@ -21,6 +21,7 @@ import {
   openRecordReplayNode,
   type RecordedRequest,
   type RecordReplayNode,
+  startLeaderTasks,
 } from '../../support/recorded-node.fixture.ts';
 import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
@@ -88,8 +89,9 @@ async function takeOneStep(): Promise<boolean> {
       onRemoved: () => undefined,
       onFault: (error) => expect.fail(String(error)),
     });
+    const runner = startLeaderTasks(node, [worker]);
     await waitUntil(async () => commit !== undefined);
-    await worker.close();
+    await runner.close();
   }
   await commit;
   spy.mockRestore();

@@ -22,6 +22,7 @@ import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
+  startLeaderTasks,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
@@ -163,10 +164,11 @@ async function runJobsUntil(condition: () => boolean): Promise<void> {
     onFault,
     onRemoved: () => undefined,
   });
+  const runner = startLeaderTasks(node, [jobs]);
   try {
     await waitUntil(condition);
   } finally {
-    await jobs.close();
+    await runner.close();
   }
   expect(faults).toEqual([]);
 }

@@ -7,6 +7,7 @@ import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../reques
 import { rootScope } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { formatClockSurvey } from '../features/time/survey-clocks.ts';
+import { timeFeature } from '../features/time/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -30,7 +31,7 @@ async function readDiagnostics(node: NodeContext, { request, authorizedAt }: Nod
   const { members, reports } = node.consensus.status();
   const [outcomes, survey] = await Promise.all([
     node.diagnostics.status(members, () => ({}), request.signal),
-    node.surveyClocks(request.signal),
+    node.features.use(timeFeature).surveyClocks(request.signal),
   ]);
   const nodes = outcomes
     .filter((outcome) => outcome.kind === 'status')

@@ -7,9 +7,7 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import type { PendingWrites } from '../apply/pending-writes.ts';
 import type { SealController } from '../apply/seal-controller.ts';
-import type { ExpirySweeper } from '../features/cleanup/sweeper.ts';
 import type { AuditedAutopilotHost } from '../features/cluster/audited-autopilot-host.ts';
-import type { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import type { RequestAuditor } from '../request/audit/request-auditor.ts';
 import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
@@ -26,14 +24,11 @@ interface MeasuredComponents {
   readonly audit: RequestAuditor;
   readonly auditFiles: AuditFileStatus;
   readonly offload: WorkerPool;
-  readonly sweeper: ExpirySweeper;
-  readonly due: ScheduledJobWorker;
 }
 
 /** Returns the callbacks that read the components' gauges and counters on each scrape. */
 export function createMetricsSource(options: MeasuredComponents): MetricsSource {
-  const { state, consensus, sealController, pendingWrites, audit, offload, sweeper, due, scrubber, autopilot } =
-    options;
+  const { state, consensus, sealController, pendingWrites, audit, offload, scrubber, autopilot } = options;
   return {
     status: () => consensus.status(),
     isSealed: () => sealController.isSealed,
@@ -56,8 +51,6 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     auditFilesDeleted: options.auditFiles.deletedCount,
     auditSpace: () => options.auditFiles.monitor.space,
     offloadQueue: () => offload.waitingCount,
-    keysSwept: () => sweeper.keysSwept,
-    dueWork: () => due.counts,
     isStateCorrupt: () => Number(state.integrity.corruption !== undefined),
     scrubPasses: () => scrubber.passes,
     scrubbedBytes: () => scrubber.bytes,

@@ -3,13 +3,9 @@ import type { LogIndex, NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { createNodeQuarantinedError } from '../disk/disk-errors.ts';
-import type { FlushMembers } from '../features/inventory/uses/evidence.ts';
-import type { UseWriter } from '../features/inventory/uses/use-writer.ts';
-import type { Subscriptions } from '../features/events/subscriptions.ts';
 import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { MemberQuery } from '../background/member-queries.ts';
-import type { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
 import type { RecordedLoginFailure } from '../request/login/login-failures.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -18,15 +14,12 @@ import type { ReadinessMonitor } from './readiness.ts';
 import type { Runtime } from '../request/runtime.ts';
 import type { RootLogger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
-import type { SnapshotRestorer } from '../features/snapshots/restore/restore-snapshot.ts';
-import type { SnapshotSaver } from '../features/snapshots/save-snapshot.ts';
 import type { PendingWrites } from '../apply/pending-writes.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import type { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import type { TraceExporter } from '../telemetry/tracing/traces.ts';
 import type { LogMonitor } from '../telemetry/log-monitor.ts';
-import type { ClockSurveyor } from '../features/time/survey-clocks.ts';
-import type { ClockStepAcceptor } from '../features/time/accept-route.ts';
+import type { NodeFeatures } from './open-features.ts';
 
 /** The components of a running node. */
 export interface NodeContext {
@@ -45,21 +38,14 @@ export interface NodeContext {
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateCorruption: () => string | undefined;
   readonly isAuditDiskLow: () => boolean;
-  readonly saver: SnapshotSaver;
-  readonly restorer: SnapshotRestorer;
   /** Syncs the state to disk and compacts the log up to the synced index. */
   readonly compact: () => Promise<LogIndex>;
-  readonly subscriptions: Subscriptions;
   /** The open `sys/monitor` streams. */
   readonly monitors: Set<LogMonitor>;
   /** The certificates of the listeners that have started. */
   readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
   readonly diagnostics: DiagnosticQueries;
-  readonly surveyClocks: ClockSurveyor;
-  readonly acceptClockStep: ClockStepAcceptor;
-  readonly useWriter: UseWriter;
-  readonly flushMembers: FlushMembers;
-  readonly promoter: RegionPromoter;
+  readonly features: NodeFeatures;
 }
 
 /** Queries for the data that each member keeps for itself. */

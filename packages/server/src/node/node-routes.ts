@@ -3,15 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type RouteMatch, RouteTable } from '@lockstep/contract/route-table';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
-import { subscribeRoute } from '../features/events/subscribe-route.ts';
-import { getDrMode, vaultReplicationRoutes } from '../features/regions/vault-replication.ts';
-import { failbackRoutes } from '../features/regions/failback/failback-routes.ts';
-import { promoteRoute } from '../features/regions/promotion/promote-route.ts';
-import { breakGlassRoute } from '../features/seals/break-glass.ts';
-import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
-import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
-import { sealManagementRoutes } from '../features/seals/seal-management-routes.ts';
-import { snapshotRoutes } from '../features/snapshots/snapshot-routes.ts';
+import { getDrMode } from '../features/regions/vault-replication.ts';
 import type { ApiRequest } from '../request/api-request.ts';
 import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
@@ -23,9 +15,8 @@ import { logRoutes } from './log-routes.ts';
 import { monitorRoute } from './monitor-route.ts';
 import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
 import { sealRoutes } from './seal-routes.ts';
-import { rewindRoute } from '../features/time/rewind-route.ts';
-import { overdueRotationsRoute } from '../features/scheduler/overdue-rotations.ts';
-import { acceptRoute } from '../features/time/accept-route.ts';
+import { features } from './open-features.ts';
+import type { AnyFeature } from '../features/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -43,23 +34,12 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   ...sealRoutes,
   route({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', isPriority: true, fields: {}, handle: handleStepDown }),
   route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
-  breakGlassRoute,
-  promoteRoute,
-  acceptRoute,
-  rewindRoute,
-  overdueRotationsRoute,
-  ...failbackRoutes,
-  ...keyCeremonyRoutes,
-  ...keyRotationRoutes,
   route({ operation: 'read', path: 'host-info', summary: "Read this node's processors, memory and data disk", access: 'token', fields: {}, handle: handleHostInfo }),
   route({ operation: 'read', path: 'config/state/sanitized', summary: "Read this node's configuration, without secrets", access: 'token', fields: {}, handle: handleSanitizedConfig }),
   ...logRoutes,
   ...clusterDiagnosticRoutes,
   monitorRoute,
-  ...sealManagementRoutes,
-  ...snapshotRoutes,
-  subscribeRoute,
-  ...vaultReplicationRoutes,
+  ...features.flatMap(listNodeRoutes),
   route({ operation: 'write', path: 'storage/raft/compact', summary: 'Compact the Raft log', access: 'sudo', fields: {}, handle: async (node) => ({ data: { compacted_index: await node.compact() } }) }),
 ]);
 
@@ -74,6 +54,13 @@ export function matchNodeRoute(
 ): RouteMatch<NodeRoute<NodeContext>> | undefined {
   const found = findNodeRoute(nodeRoutes, request);
   return found.kind === 'found' && request.expectedMount === undefined ? found.match : undefined;
+}
+
+function listNodeRoutes(feature: AnyFeature): readonly NodeRoute<NodeContext>[] {
+  return (feature.nodeRoutes ?? []).map((own) => ({
+    ...own,
+    handle: (node, ...rest) => own.handle(node.features.getContext(feature), ...rest),
+  }));
 }
 
 /**

@@ -1,29 +1,24 @@
-import { randomUUID } from 'node:crypto';
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Engine } from '@lockstep/contract/engine';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config/config.ts';
-import { logTaskFailure, type Logger } from '../telemetry/log.ts';
+import type { Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { RequestAuditor } from '../request/audit/request-auditor.ts';
-import type { Runtime } from '../request/runtime.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
-import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
 import { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
-import { createAuditPathResolver } from '../features/audit/query-route.ts';
 import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
+import type { NodeComponents } from '../features/feature.ts';
 
 /** Measurements of this node's audit files. */
 export interface AuditFileStatus {
@@ -35,11 +30,7 @@ export interface AuditFileStatus {
 export interface AuditSubsystem {
   readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
-  readonly auditRoutes: (runtime: Runtime) => Engine;
-  /**
-   * Starts periodically writing the latest hash of each audit log to the Raft log, so that truncation can be detected.
-   */
-  readonly startHeadPublisher: (runtime: Runtime) => void;
+  readonly auditDevices: NodeComponents['auditDevices'];
 }
 
 /** Opens the node's configured audit devices. Devices enabled through the API are opened once the state is readable. */
@@ -76,27 +67,7 @@ export async function openAudit(options: {
   return {
     audit,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
-    auditRoutes: (runtime) =>
-      createAuditDeviceRoutes({
-        configured: config.audit,
-        devices,
-        fingerprint,
-        search,
-        resolvePath: createAuditPathResolver(runtime),
-        newId: randomUUID,
-      }),
-    startHeadPublisher: (runtime) => {
-      const publisher = new AuditChainHeadPublisher({
-        devices,
-        runtime,
-        node: consensus.status().id,
-        nodeName: config.node.name,
-        isReady: () => isReadable() && consensus.status().raft.leader !== 0,
-        setTimer,
-        onFault: (error) => logTaskFailure(log, 'audit-heads-publish-failed', error),
-      });
-      opened.defer(() => publisher.close());
-    },
+    auditDevices: { configured: config.audit, devices, fingerprint, search },
   };
 }
 

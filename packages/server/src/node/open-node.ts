@@ -10,7 +10,6 @@ import type { NodeConfig } from './config/config.ts';
 import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
 import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
-import { startEventDelivery } from './open-events.ts';
 import { Runtime } from '../request/runtime.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
@@ -18,13 +17,12 @@ import { AuditedAutopilotHost, createSystemStateGetter } from '../features/clust
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
-import { registerStateGauges } from './state-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
 import { startPromotion } from './start-promotion.ts';
 import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
-import type { NodeContext } from './node-context.ts';
+import { type NodeContext, getClusterName, requireNodeCanServeReads } from './node-context.ts';
 import { defineDiagnosticQueries } from './node-diagnostics.ts';
 import {
   campaignIfOnlyMember,
@@ -37,36 +35,31 @@ import {
 import {
   type RestoreInstallerAndFileStore,
   openRestoreInstallerAndFileStore,
-  createSnapshotServices,
 } from '../features/snapshots/open-snapshots.ts';
 import { MountResourceCache } from '../request/mount-resource-cache.ts';
 import { WorkerPool } from '../offload/worker-pool.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
 import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
-import { startLeaderJobs } from './leader-jobs.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
-import { startUseRecording } from './open-uses.ts';
 import { createScrubber } from './open-scrubber.ts';
 import { openTraces } from './open-traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
-import { defineRegionSealCheck } from '../features/seals/region-seals.ts';
-import { startKeyManagement } from '../features/seals/start-key-management.ts';
 import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { startDeferredTableCheck } from '@lockstep/storage/table-check';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
-import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
-import { defineClockSurvey } from '../features/time/survey-clocks.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
-import { defineClockStepAcceptor } from '../features/time/accept-route.ts';
 import type { RunningNode } from './running-node.ts';
+import { NodeFeatures } from './open-features.ts';
+import type { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
+import { nodeRoutes } from './node-routes.ts';
 
 /**
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.
@@ -315,39 +308,22 @@ async function openStateDatabase(
   return state;
 }
 
-interface ServiceDependencies extends PeerRequestHandlers, Pick<NodeContext, 'promoter'> {
-  readonly config: NodeConfig;
-  readonly state: StateDb;
-  readonly snapshots: RestoreInstallerAndFileStore;
+interface ServiceDependencies extends NodeDependencies, StateComponents, PeerRequestHandlers {
   readonly pull: SnapshotDownloader;
-  readonly machine: NodeStateMachine;
-  readonly pendingWrites: PendingWrites;
-  readonly sealController: SealController;
-  readonly unsealer: AutoUnsealer;
   readonly consensus: ConsensusNode;
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
-  readonly log: RootLogger;
-  readonly wallMs: () => number;
-  readonly metrics: Metrics;
-  readonly diskBudget: DiskBudget;
-  readonly pkcs11: Pkcs11Libraries;
-  readonly opened: AsyncDisposableStack;
+  readonly promoter: RegionPromoter;
 }
 
 async function startServices(dependencies: ServiceDependencies): Promise<RunningNode> {
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
   const offload = opened.adopt(new WorkerPool(), (pool) => pool.close());
   const auditOptions = { ...dependencies, offload, log: log.named('audit') };
-  const { audit, auditFiles, auditRoutes, startHeadPublisher } = await openAudit(auditOptions);
+  const { audit, auditFiles, auditDevices } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
-  const { memberSealer } = dependencies.machine;
-  const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
-  const checkSeals = defineRegionSealCheck(dependencies);
-  const flushMembers: NodeContext['flushMembers'] = () => node.flushMembers();
-  const features = { ...dependencies, auditRoutes, plugins: config, members, checkSeals, flushMembers };
-  const runtime = new Runtime({
+  const runtime: Runtime = new Runtime({
     ...dependencies,
     scheduler: new TurnScheduler(),
     replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
@@ -357,43 +333,36 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     environment: config.environment,
     random: createPooledRandom(),
     clusterId: config.clusterId,
-    features: (created) => registerFeatures(created, features),
+    features: () => hooks,
     loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
     logFault: (error, { requestId }) =>
       log.named('request').error('request-fault', { request: requestId, ...toErrorLogFields(error) }),
   });
+  const stateCorruption = (): string | undefined => state.integrity.corruption;
+  const features = new NodeFeatures(runtime, {
+    ...dependencies,
+    ...dependencies.snapshots,
+    auditDevices,
+    setTimer,
+    clusterName: getClusterName(dependencies),
+    readBootstrapCa: createBootstrapCaReader(config),
+    isCaughtUp: (): boolean => node.readiness.isCaughtUp,
+    requireState: () => requireNodeCanServeReads({ consensus, sealController, stateCorruption }),
+  });
+  const hooks = features.createHooks(nodeRoutes);
   dependencies.autopilot.connect(runtime);
-  startHeadPublisher(runtime);
-  const { sweeper, due } = startLeaderJobs({ sealController, consensus, runtime, log, opened, flushMembers });
-  metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload, sweeper, due }));
-  const readiness = new ReadinessMonitor(runtime, sealController);
-  registerStateGauges(runtime, { ...dependencies, readiness });
+  metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload }));
   const node: NodeContext = {
-    config,
-    sealController,
-    consensus,
+    ...dependencies,
     runtime,
-    readiness,
-    pendingWrites,
-    metrics,
+    features,
+    readiness: new ReadinessMonitor(runtime, sealController),
     traces: openTraces(dependencies),
-    unsealer: dependencies.unsealer,
-    log,
-    wallMs,
-    stateCorruption: () => state.integrity.corruption,
+    stateCorruption,
     isAuditDiskLow: () => auditFiles.monitor.isLow,
-    ...startUseRecording(runtime, dependencies),
-    subscriptions: startEventDelivery(runtime, dependencies),
-    ...createSnapshotServices(
-      { ...dependencies, ...dependencies.snapshots, runtime, setTimer },
-      members.readBootstrapCa,
-    ),
     compact: () => compactLog(dependencies),
-    promoter: dependencies.promoter,
     monitors: new Set(),
     certificates: new Set(),
-    acceptClockStep: defineClockStepAcceptor(dependencies),
-    surveyClocks: defineClockSurvey(dependencies, runtime),
     diagnostics: defineDiagnosticQueries(dependencies, () => node),
   };
   return await startServing(node, dependencies, offload);
@@ -405,7 +374,7 @@ async function startServing(
   offload: WorkerPool,
 ): Promise<RunningNode> {
   const { config, state, consensus, log, wallMs, opened } = dependencies;
-  startKeyManagement(node, { ...dependencies, setTimer });
+  node.features.start();
   const { http, grpc, reloadCertificates } = await startListeners(node, { state, offload, opened }, () => Date.now());
   startStateSync(dependencies);
   campaignIfOnlyMember(consensus);

@@ -20,6 +20,7 @@ import { getClusterName, type NodeContext } from './node-context.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { lastUseFlushTimeoutMs } from '../apply/inventory/limits.ts';
 import { unsealTimeoutMs } from '../limits.ts';
+import { inventoryFeature } from '../features/inventory/feature.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -171,7 +172,7 @@ async function unseal(
  * Seals only this node. It keeps storing entries and voting, and stays sealed until an operator unseals or restarts it.
  */
 async function seal(node: NodeContext): Promise<Reply> {
-  await node.useWriter.flush(lastUseFlushTimeoutMs);
+  await node.features.use(inventoryFeature).useWriter.flush(lastUseFlushTimeoutMs);
   node.consensus.transferLeader();
   node.sealController.sealManually();
   node.log.named('seal').info('sealed', { reason: 'requested' });

@@ -1,18 +1,16 @@
 // Bounds the transactions of background jobs by bytes. A count is not enough, because clients choose the sizes of records.
 import { setImmediate } from 'node:timers/promises';
-import { LockstepError } from '@lockstep/contract/errors';
 import { encodeTransaction, type Transaction } from '../apply/transaction.ts';
-import { backgroundBatchBytesMax, requestDeadlineMs } from '../limits.ts';
+import { backgroundBatchBytesMax } from '../limits.ts';
 import { isClusterFailure, isConflict } from '../telemetry/job-failures.ts';
 import type { LogWriter } from './runtime-interfaces.ts';
+import { ConflictError, createRestoredError } from './conflicts/conflict-error.ts';
 
-export type BatchWriter = Pick<LogWriter, 'record' | 'restoredIndex'>;
+export type BatchWriter = Pick<LogWriter, 'recordFacts' | 'restoredIndex'>;
 
 type Batch = Pick<Transaction, 'facts'> & Partial<Pick<Transaction, 'expects'>>;
 
 export interface BatchContext {
-  /** The restore on whose state the job is based. The default is the current one. */
-  readonly restoredIndex?: number;
   readonly decidedMs?: number;
   /** Milliseconds on the monotonic clock. By default, each transaction has `requestDeadlineMs`. */
   readonly deadline?: number;
@@ -38,13 +36,17 @@ export async function tryRecordInBatches<T>(
   options: BatchOptions<T>,
 ): Promise<ReadonlyMap<T, unknown>> {
   const { build, countMax = items.length, bytesMax = backgroundBatchBytesMax } = options;
-  const context = { restoredIndex: runtime.restoredIndex, ...options };
+  const { decidedMs = 0, deadline } = options;
+  const { restoredIndex } = runtime;
   const errors = new Map<T, unknown>();
   const record = async (part: readonly T[]): Promise<void> => {
     try {
       const batch = await build(part);
-      if (part.length === 1 || measureBatch(batch) <= bytesMax) return await recordBatch(runtime, batch, context);
+      if (runtime.restoredIndex !== restoredIndex) throw createRestoredError();
+      if (part.length === 1 || measureBatch(batch) <= bytesMax)
+        return void (await runtime.recordFacts({ expects: [], ...batch, decidedMs }, deadline));
     } catch (error) {
+      if (error instanceof ConflictError && error.conflict?.kind === 'restored') throw createRestoredError();
       if (isClusterFailure(error)) throw error;
       if (part.length === 1 || isConflict(error)) {
         for (const item of part) errors.set(item, error);
@@ -75,34 +77,6 @@ export async function fitBatch<B extends Batch>(limit: number, build: (limit: nu
   const batch = await build(limit);
   if (limit === 1 || measureBatch(batch) <= backgroundBatchBytesMax) return batch;
   return await fitBatch(Math.ceil(limit / 2), build);
-}
-
-/**
- * Records one batch. Unlike `recordFacts`, it distinguishes a failure of the batch from one of the cluster.
- *
- * @throws {LockstepError} `contended` on a conflict, and `too-large` or `internal` if the batch cannot be applied.
- */
-export async function recordBatch(
-  runtime: BatchWriter,
-  { facts, expects = [] }: Batch,
-  context: BatchContext,
-): Promise<void> {
-  if (facts.length === 0) return;
-  const {
-    restoredIndex = runtime.restoredIndex,
-    decidedMs = 0,
-    deadline = performance.now() + requestDeadlineMs,
-  } = context;
-  const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex, decidedMs });
-  const outcome = await runtime.record(transaction, deadline, { allowedWhenDiskFull: true });
-  if (outcome.kind === 'applied') return;
-  if (outcome.kind === 'unknown')
-    throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
-  if (outcome.kind === 'failed')
-    throw new LockstepError('internal', 'a change could not be applied', { cause: outcome.cause });
-  if (outcome.kind === 'conflict' && outcome.expect.kind === 'restored')
-    throw new LockstepError('unavailable', 'a restore or a rewind has replaced the state; try again');
-  throw new LockstepError('contended', 'a concurrent request conflicted with this one; try again');
 }
 
 /** Returns an upper bound of the size of a batch's transaction, in bytes. */

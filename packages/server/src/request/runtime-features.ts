@@ -11,13 +11,15 @@ import type { NodeRouteDescription } from './node-route.ts';
 import type { ScopedRequest } from './scope.ts';
 import type { Resolution } from './resolution.ts';
 import type { Attempt, Outcome, RequestContext } from './admitted-request.ts';
+import type { RecordRules } from './record-rules.ts';
 
-/** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
+/** The routes and hooks that features add to the request pipeline. `node/open-features.ts` provides them. */
 export interface RuntimeFeatures {
   /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
   readonly mounts: readonly FixedPathEngineMount[];
   /** The routes that the node serves before the pipeline. */
   readonly nodeRoutes: RouteTable<NodeRouteDescription>;
+  readonly records: readonly RecordRules[];
   /**
    * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
    * audited, or undefined if this cluster should handle the request.
@@ -75,11 +77,6 @@ export interface PluginRunner {
   readonly credentialHandlers: { readonly [C in EngineClass]: Pick<Engine, 'renew' | 'revoke'> };
   /** Returns the plugin's `help` text and `openapi` document for a path, which is relative to the mount. */
   readonly readHelp: (mount: MountId, path: string, deadline: number) => Promise<JsonObject>;
-  /** Starts and stops this node's instances as its role and the state require. */
-  readonly reconcile: () => void;
-  /** Returns the state of each mount's instance, if this node runs them. */
-  readonly listStates: () => readonly string[];
-  readonly close: () => Promise<void>;
 }
 
 /** An engine that every cluster serves at `path`. */

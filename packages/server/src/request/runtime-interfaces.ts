@@ -52,6 +52,11 @@ export interface LogWriter extends StateReader {
    * @returns The current cluster time, as reported by the leader.
    */
   readonly confirmRead: (deadline: number) => Promise<TimeMs>;
+  /**
+   * Binds every write of `work` and of its callees to the current restore index, until `work` settles. After another
+   * restore, these writes fail with `unavailable`.
+   */
+  readonly bindWrites: <T>(work: () => T | Promise<T>) => Promise<T>;
   /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
   readonly record: (
     transaction: Uint8Array,
@@ -62,11 +67,12 @@ export interface LogWriter extends StateReader {
    * Records facts in their own transaction, for background work or an intermediate step of a request. Only `expects` is
    * checked. If the facts depend on the state, build them in `trackReads` and pass the result of `ReadSet.take`.
    *
-   * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
+   * @param deadline - By default, `requestDeadlineMs` from now.
+   * @throws {LockstepError} `contended` on a conflict, `internal` if apply fails, or `outcome-unknown` if the result is uncertain.
    */
   readonly recordFacts: (
     changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
-    deadline: number,
+    deadline?: number,
     options?: { readonly allowedWhenDiskFull: boolean },
   ) => Promise<readonly FactApplyResult[]>;
   /**

@@ -24,7 +24,7 @@ import type { RequestAuditor } from './audit/request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { jobDeadlineMs } from '../limits.ts';
+import { jobDeadlineMs, requestDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
@@ -39,7 +39,7 @@ import {
   type TransactionExpectation,
   type FactApplyResult,
 } from '../apply/transaction.ts';
-import { ConflictError } from './conflicts/conflict-error.ts';
+import { ConflictError, createRestoredError } from './conflicts/conflict-error.ts';
 import { ConflictQueues } from './conflicts/conflict-queues.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
@@ -75,7 +75,7 @@ export interface RuntimeOptions {
   /** Source of random bytes for handlers. */
   readonly random: Call['random'];
   readonly clusterId: string;
-  /** Creates the routes and hooks of the server's features. Called once, at the end of the `Runtime` constructor. */
+  /** Returns the routes and hooks of the server's features. Called once, on first use, because features need the runtime. */
   readonly features: (runtime: Runtime) => RuntimeFeatures;
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }
@@ -103,13 +103,14 @@ export class Runtime implements Authorizer, EngineRunner {
 
   readonly conflicts: ConflictQueues;
   readonly scheduler: TurnScheduler;
-  readonly features: RuntimeFeatures;
   readonly tokens: TokenEngineRuntime;
   readonly sessionEncryptor: ClientHeldValueEncryptor;
   readonly tokenEngine: Engine;
   readonly #options: RuntimeOptions;
   readonly #outbound: OutboundAccess;
   readonly #tracking = new AsyncLocalStorage<{ reads: ReadSet | undefined } | undefined>();
+  readonly #round = new AsyncLocalStorage<{ restoredIndex: number | undefined }>();
+  #features: RuntimeFeatures | undefined;
   /** Log time minus monotonic time, at the last confirmed read. */
   #logTimeBaseMs: number | undefined;
   /** The last confirmed read during a clock step. It outlives the step, because requests with its time may be in flight. */
@@ -134,7 +135,11 @@ export class Runtime implements Authorizer, EngineRunner {
       environment: options.environment,
       databasePlugins: () => this.features.databasePlugins(),
     });
-    this.features = options.features(this);
+  }
+
+  get features(): RuntimeFeatures {
+    this.#features ??= this.#options.features(this);
+    return this.#features;
   }
 
   state(mount: MountId): ReadableState {
@@ -160,6 +165,15 @@ export class Runtime implements Authorizer, EngineRunner {
   /** Runs shared work, such as the Raft loop, so that its reads are not attributed to the request that woke it. */
   withoutTracking<T>(work: () => T): T {
     return this.#tracking.getStore() === undefined ? work() : this.#tracking.run(undefined, work);
+  }
+
+  async bindWrites<T>(work: () => T | Promise<T>): Promise<T> {
+    const round: { restoredIndex: number | undefined } = { restoredIndex: this.restoredIndex };
+    try {
+      return await this.#round.run(round, work);
+    } finally {
+      round.restoredIndex = undefined;
+    }
   }
 
   get rollback(): StateRollback {
@@ -216,6 +230,9 @@ export class Runtime implements Authorizer, EngineRunner {
     deadline: number,
     requestOptions: { readonly allowedWhenDiskFull: boolean },
   ): Promise<WriteOutcome> {
+    // Apply refuses the transaction if a restore follows this check.
+    const bound = this.#round.getStore()?.restoredIndex;
+    if (bound !== undefined && bound !== this.restoredIndex) return Promise.reject(createRestoredError());
     return this.withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
@@ -225,7 +242,7 @@ export class Runtime implements Authorizer, EngineRunner {
 
   async recordFacts(
     changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
-    deadline: number,
+    deadline: number = performance.now() + requestDeadlineMs,
     { allowedWhenDiskFull }: { readonly allowedWhenDiskFull: boolean } = { allowedWhenDiskFull: true },
   ): Promise<readonly FactApplyResult[]> {
     if (changes.facts.length === 0) return [];
@@ -233,7 +250,9 @@ export class Runtime implements Authorizer, EngineRunner {
     const transaction = encodeTransaction({ ...changes, idempotency: undefined, restoredIndex });
     const recorded = await this.record(transaction, deadline, { allowedWhenDiskFull });
     if (recorded.kind === 'applied') return recorded.results;
-    if (recorded.kind === 'unknown' || recorded.kind === 'failed')
+    if (recorded.kind === 'failed')
+      throw new LockstepError('internal', 'a change could not be applied', { cause: recorded.cause });
+    if (recorded.kind === 'unknown')
       throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
     if (recorded.kind === 'conflict' && recorded.expect.kind === 'quota-exceeded')
       throw new LockstepError('rate-limited', recorded.expect.message);

@@ -63,7 +63,7 @@ async function sweepDisabledMount(runtime: StateReader, scope: Scope, limit: num
   return { facts, expects: [], keys: keys.length + purged.length };
 }
 
-export function toHostFactRecord(runtime: StateReader, fact: HostFact): FactRecord {
+export function toHostFactRecord(runtime: Pick<StateReader, 'factVersion'>, fact: HostFact): FactRecord {
   return { mount: internalMountId, factVersion: runtime.factVersion, fact: hostFacts.encode(fact) };
 }
 

@@ -8,7 +8,7 @@ import {
   hasMountCleanupWork,
   type SweepCursor,
 } from './sweep-mounts.ts';
-import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { MountRouter } from '../../request/runtime-interfaces.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { findScope, getRecordScope } from '../../request/scope.ts';
 import { keysPerExpirySweepMax, namespacesPerSweepMax } from '../../limits.ts';
@@ -27,7 +27,7 @@ interface NamespaceSweep {
  * read. Returns the number of keys cleaned up.
  */
 export async function sweepNamespaces(
-  runtime: StateReader & Pick<Runtime, 'jobFailures'>,
+  runtime: MountRouter & Pick<Runtime, 'jobFailures'>,
   sweep: NamespaceSweep,
 ): Promise<number> {
   const { cursor } = sweep;
@@ -45,7 +45,7 @@ export async function sweepNamespaces(
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-async function sweepNamespace(runtime: StateReader, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
+async function sweepNamespace(runtime: MountRouter, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
   const mount = clusterMounts.namespace;
   const record = readNamespace(runtime.state(mount), id);
   if (record === undefined) return 0;

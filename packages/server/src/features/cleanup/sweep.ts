@@ -1,7 +1,7 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
-import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
+import type { LogWriter, StateReader, MountRouter } from '../../request/runtime-interfaces.ts';
 import { getPausedPromotionMs } from '../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
@@ -17,7 +17,7 @@ import { sweepNamespaces } from './sweep-namespaces.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { isConflict } from '../../telemetry/job-failures.ts';
 
-type SweepRuntime = LogWriter & Pick<Runtime, 'jobFailures'>;
+type SweepRuntime = LogWriter & MountRouter & Pick<Runtime, 'jobFailures'>;
 type Swept = { readonly keys: number; readonly isMore: boolean };
 /** Records what a step of the round has found. */
 type Commit = () => Promise<Swept>;
@@ -71,7 +71,7 @@ export async function sweepExpiredRecords(
   const createdFromMs = getPausedPromotionMs(runtime);
   if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
     Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
-  const context = { restoredIndex, decidedMs: now, deadline };
+  const context = { decidedMs: now, deadline };
   const round = { runtime, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
   const prepared = steps.map(([job, prepare]) => ({ job, commit: prepare(round) }));
   await Promise.allSettled(prepared.map(({ commit }) => commit));

@@ -18,11 +18,33 @@ import { isItemOpen } from './items.ts';
 import { itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
 import { evidenceItemId } from './status.ts';
 import { countRoom, findContainmentScope, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
+import type { Carryover } from '../../request/record-rules.ts';
+import { LockstepError } from '@lockstep/contract/errors';
 
 export type CarryoverRuntime = LogWriter & Pick<Runtime, 'carriedContainments'>;
 
+export function carryContainments(runtime: CarryoverRuntime): Carryover {
+  return async (restore, { needsShares }) => {
+    const items = await saveItems(runtime);
+    let saved: readonly Containment[] = [];
+    const index = await restore(async () => {
+      const { containments, carried } = await saveContainments(runtime);
+      saved = containments;
+      return { containments: carried };
+    });
+    if (needsShares || saved.length === 0) return index;
+    // If this fails, the leader's scanner writes the containments back without their names and items.
+    await writeContainmentsBack(runtime, saved)
+      .then(() => writeItemsBack(runtime, items))
+      .catch((error: unknown) => {
+        if (!(error instanceof LockstepError)) throw error;
+      });
+    return index;
+  };
+}
+
 /** Returns all containments, and their blocks as `Restore.containments`. That is not encrypted, so it has no names. */
-export async function saveContainments(
+async function saveContainments(
   runtime: CarryoverRuntime,
 ): Promise<{ readonly containments: readonly Containment[]; readonly carried: Uint8Array | undefined }> {
   const containments = [...(await listUnwrittenContainments(runtime))];
@@ -76,7 +98,7 @@ export function isMissing(runtime: Pick<StateReader, 'state'>, { key, blockedMs,
 type SavedItems = ReadonlyMap<string, readonly ContainmentItem[]>;
 
 /** Returns the items of the newest containments, by key. A scan cannot find them again, because a restore loses their uses. */
-export async function saveItems(runtime: StateReader): Promise<SavedItems> {
+async function saveItems(runtime: StateReader): Promise<SavedItems> {
   const containments: Containment[] = [];
   for await (const containment of scanContainments(runtime)) containments.push(containment);
   const saved = new Map<string, readonly ContainmentItem[]>();
@@ -91,7 +113,7 @@ export async function saveItems(runtime: StateReader): Promise<SavedItems> {
 }
 
 /** Records the items that the state lacks, as open. The restore may have undone what an operator did about them. */
-export async function writeItemsBack(runtime: LogWriter, saved: SavedItems): Promise<void> {
+async function writeItemsBack(runtime: LogWriter, saved: SavedItems): Promise<void> {
   for (const [key, all] of saved) {
     const containment = readContainment(getStore(runtime), key);
     if (containment === undefined) continue;

@@ -22,22 +22,17 @@ import { getStore, toFactRecord } from './store.ts';
  */
 export class RetirementScanner {
   readonly #runtime: Runtime;
-  readonly #signal: AbortSignal;
   /** Monotonic time before which no scan starts. */
   #pausedUntilMs = 0;
 
-  /** @param signal - Aborts when the node stops. */
-  constructor(runtime: Runtime, signal: AbortSignal) {
+  constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    this.#signal = signal;
   }
 
-  /** Only the leader calls it, one call at a time. */
-  async run(): Promise<void> {
+  async run(signal: AbortSignal): Promise<void> {
     const runtime = this.#runtime;
     const startMs = performance.now();
     if (startMs < this.#pausedUntilMs) return;
-    const { restoredIndex } = runtime;
     const store = getStore(runtime);
     const [pending, oldest] = [
       await store.keys({ prefix: retiringPrefix, limit: retirementsPerScanMax }),
@@ -48,11 +43,10 @@ export class RetirementScanner {
       return expiresMs <= nowMs + runtime.time.offsetMs && store.get(retiringPrefix + principal) === undefined;
     };
     if (pending.length === 0 && !oldest.some(isExpired(runtime.estimateNowMs(0)))) return;
-    const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal: this.#signal };
+    const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
     try {
-      if (pending.length > 0) await this.#scan(call, pending, restoredIndex);
+      if (pending.length > 0) await this.#scan(call, pending);
       await recordInBatches(runtime, oldest.filter(isExpired(call.now)), {
-        restoredIndex,
         build: (keys) => ({ facts: [toFactRecord(runtime, { type: 'retirementsExpired', keys })] }),
       });
     } finally {
@@ -60,7 +54,7 @@ export class RetirementScanner {
     }
   }
 
-  async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[], restoredIndex: number): Promise<void> {
+  async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[]): Promise<void> {
     const runtime = this.#runtime;
     const principals = keys.map((key) => key.slice(retiringPrefix.length));
     const retiring = new Set(principals);
@@ -68,11 +62,10 @@ export class RetirementScanner {
       retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
       isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
-    const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, restoredIndex, match });
+    const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, match });
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
     const finished = isComplete ? principals.filter((principal) => !failed.has(principal)) : [];
     await recordInBatches(runtime, finished, {
-      restoredIndex,
       countMax: recordsPerBatchMax,
       build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', principals: part })] }),
     });

@@ -12,7 +12,6 @@ interface RevocationScan<Owner> {
   /** Distinguishes the scans in reports of failures. */
   readonly kind: 'contained' | 'retired';
   readonly call: Pick<Call, 'now' | 'signal'>;
-  readonly restoredIndex: number;
   /** Returns the containments or retirements that end a credential. */
   readonly match: (credential: Credential) => readonly Owner[];
 }
@@ -28,7 +27,7 @@ export interface RevocationResult<Owner> {
 /** Scans all credentials of the cluster, and revokes the matching ones. It reports and skips a credential or mount that fails. */
 export async function revokeMatching<Owner>(
   runtime: EngineRunner & Pick<Runtime, 'jobFailures'>,
-  { kind, call, restoredIndex, match }: RevocationScan<Owner>,
+  { kind, call, match }: RevocationScan<Owner>,
 ): Promise<RevocationResult<Owner>> {
   const result = { hasRevoked: false, isComplete: true, failed: new Set<Owner>() };
   const pending: { readonly job: string; readonly credential: Credential; readonly owners: readonly Owner[] }[] = [];
@@ -38,7 +37,6 @@ export async function revokeMatching<Owner>(
     // Each source has its own transactions, so a tenant that disables a mount causes no conflict for another.
     for (const [job, items] of Map.groupBy(pending.splice(0), (item) => item.job)) {
       const errors = await tryRecordInBatches(runtime, items, {
-        restoredIndex,
         build: async (part) => ({
           facts: await buildRevocations(
             runtime,

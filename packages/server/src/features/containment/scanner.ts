@@ -14,7 +14,7 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { recordBatch, recordInBatches } from '../../request/batches.ts';
+import { recordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { Scope } from '../../request/scope.ts';
 import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
@@ -32,8 +32,6 @@ import { SuspensionMonitor } from './suspension-monitor.ts';
 interface ScannerOptions {
   readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures' | 'estimateNowMs'>;
   readonly flushMembers: FlushMembers;
-  /** Aborts when the node stops. */
-  readonly signal: AbortSignal;
 }
 
 /** An unfinished containment, as it was when the scan began. */
@@ -61,8 +59,6 @@ const isScanProblem = (problem: string): boolean => Object.values(scanProblems).
 export class ContainmentScanner {
   readonly #options: ScannerOptions;
   readonly #suspensions: SuspensionMonitor;
-  /** The restore on whose state the current scan is based. */
-  #restoredIndex = 0;
   /** The restore whose containments are in the state. */
   #writtenIndex = 0;
   /** Monotonic time of the last turn of each unfinished containment and of its tenant, by key or namespace ID. */
@@ -76,9 +72,9 @@ export class ContainmentScanner {
     this.#suspensions = new SuspensionMonitor(options.runtime);
   }
 
-  /** Runs a scan if one is due. Returns true if it has revoked anything. Only the leader calls it, one call at a time. */
-  async run(): Promise<boolean> {
-    const { runtime, signal } = this.#options;
+  /** Runs a scan if one is due. Returns true if it has revoked anything. */
+  async run(signal: AbortSignal): Promise<boolean> {
+    const { runtime } = this.#options;
     const { restoredIndex } = runtime;
     if (runtime.factVersion < provenanceFactVersion) return false;
     if (restoredIndex !== this.#writtenIndex)
@@ -86,15 +82,14 @@ export class ContainmentScanner {
         await writeContainmentsBack(runtime, await listUnwrittenContainments(runtime));
         this.#writtenIndex = restoredIndex;
       });
-    this.#restoredIndex = restoredIndex;
     if (readContainmentCounter(getStore(runtime), 'ending') === 0) {
-      if (readContainmentCounter(getStore(runtime), 'contained') > 0) await this.#checkSuspensions();
+      if (readContainmentCounter(getStore(runtime), 'contained') > 0) await this.#checkSuspensions(signal);
       return false;
     }
     const startMs = performance.now();
     const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
     const targets = await this.#listTargets();
-    await this.#checkSuspensions();
+    await this.#checkSuspensions(signal);
     if (startMs < this.#pausedUntilMs && targets.every(({ scan }) => scan.scannedMs > 0)) return false;
     const result = await this.#revokeMatching(call, targets);
     const { unlinked, hasRevoked } = result;
@@ -128,10 +123,10 @@ export class ContainmentScanner {
     return hasRevoked;
   }
 
-  async #checkSuspensions(): Promise<void> {
-    const { runtime, signal } = this.#options;
+  async #checkSuspensions(signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#options;
     await runtime.jobFailures.attempt('the check for suspended services', () =>
-      this.#suspensions.check({ now: TimeMs(runtime.estimateNowMs(0)), signal }, this.#restoredIndex),
+      this.#suspensions.check({ now: TimeMs(Math.floor(runtime.estimateNowMs(0))), signal }),
     );
   }
 
@@ -183,12 +178,7 @@ export class ContainmentScanner {
       const tallies = new Set(principals.flatMap((one) => byPrincipal.get(one) ?? []).map(({ tally }) => tally));
       return [...tallies].filter((tally) => tally.add(runtime, credential));
     };
-    const result = await revokeMatching(runtime, {
-      kind: 'contained',
-      call,
-      restoredIndex: this.#restoredIndex,
-      match,
-    });
+    const result = await revokeMatching(runtime, { kind: 'contained', call, match });
     return { ...result, unlinked };
   }
 
@@ -203,7 +193,6 @@ export class ContainmentScanner {
     );
     const fitting = added.slice(0, countRoom(runtime, 'items', tenant));
     await recordInBatches(runtime, fitting, {
-      restoredIndex: this.#restoredIndex,
       countMax: recordsPerBatchMax,
       build: (items) => ({ facts: [toFactRecord(runtime, { type: 'containmentItemsStored', key, items })] }),
     });
@@ -236,10 +225,6 @@ export class ContainmentScanner {
       isFinished,
     } as const;
     const expects = [{ kind: 'unchanged', mount: clusterMounts.token, key, version }] as const;
-    await recordBatch(
-      runtime,
-      { facts: [toFactRecord(runtime, fact)], expects },
-      { restoredIndex: this.#restoredIndex },
-    );
+    await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects });
   }
 }

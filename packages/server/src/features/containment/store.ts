@@ -23,7 +23,10 @@ import { containmentLimits } from './limits.ts';
 export const getStore = (runtime: Pick<StateReader, 'state'>): ReadableState =>
   getScanState(runtime, clusterMounts.token);
 
-export function toFactRecord({ factVersion }: StateReader, fact: ContainmentFact | RetirementFact): FactRecord {
+export function toFactRecord(
+  { factVersion }: Pick<StateReader, 'factVersion'>,
+  fact: ContainmentFact | RetirementFact,
+): FactRecord {
   return { mount: clusterMounts.token, factVersion, fact: tokenFacts.encode(fact) };
 }
 

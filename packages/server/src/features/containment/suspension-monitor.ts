@@ -4,7 +4,6 @@ import type { Call } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readServiceRecord } from '../../apply/services/records.ts';
-import { recordBatch } from '../../request/batches.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { readScope, type Scope } from '../../request/scope.ts';
 import { listServiceLinks } from '../../request/service-links.ts';
@@ -31,10 +30,10 @@ export class SuspensionMonitor {
   }
 
   /** Must run before each scan, and never during one. */
-  async check(call: Pick<Call, 'now' | 'signal'>, restoredIndex: number): Promise<void> {
+  async check(call: Pick<Call, 'now' | 'signal'>): Promise<void> {
     const runtime = this.#runtime;
     const versions = (['ending', 'contained'] as const).map((state) => getStore(runtime).version(counterKey(state)));
-    const revision = [restoredIndex, ...versions].join();
+    const revision = [runtime.restoredIndex, ...versions].join();
     if (revision !== this.#placedRevision) await this.#listPlaced(call);
     else if (performance.now() < this.#pausedUntilMs) return;
     this.#placedRevision = revision;
@@ -46,7 +45,7 @@ export class SuspensionMonitor {
       if (containment === undefined || containment.release !== undefined) continue;
       if (readScan(getStore(runtime), key).scannedMs === 0) continue;
       const facts = [toFactRecord(runtime, { ...containment, type: 'containmentStarted' })];
-      await recordBatch(runtime, { facts }, { restoredIndex });
+      await runtime.recordFacts({ facts, expects: [] });
     }
     this.#scanned = new Set(suspensions.map(({ id }) => id));
   }

@@ -34,6 +34,7 @@ import type { Logger } from '../../telemetry/log.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { findScope } from '../../request/scope.ts';
 import { JobRecorder } from './job-recorder.ts';
+import type { LeaderTask, Round } from '../../background/leader-tasks.ts';
 
 interface LeaseJob {
   /** Undefined if the lease is still valid or gone. */
@@ -51,7 +52,9 @@ interface LeaseRun extends JobContext {
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
  * exponential backoff.
  */
-export class ScheduledJobWorker {
+export class ScheduledJobWorker implements LeaderTask {
+  readonly name = 'the scan of scheduled jobs';
+  readonly intervalMs: number = jobScanIntervalMs;
   readonly #runtime: EngineRunner & Pick<Runtime, 'jobFailures'>;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
@@ -67,8 +70,7 @@ export class ScheduledJobWorker {
   readonly #leaseBatcher = new LeaseExpiryBatcher();
   readonly #closing = new AbortController();
   readonly #timers: TimerRunner;
-  #timer: NodeJS.Timeout | undefined;
-  #currentScan: Promise<void> | undefined;
+  #wake: (() => void) | undefined;
   /** Scan position in the schedule index. Earlier jobs are queued, or were skipped because their queue was full. */
   #cursor = '';
   /** Cluster time of the latest scan. A job that waits in a queue keeps the time of its own scan. */
@@ -79,7 +81,7 @@ export class ScheduledJobWorker {
 
   constructor(options: {
     readonly runtime: EngineRunner & Pick<Runtime, 'jobFailures'>;
-    /** Returns true if this node is the leader and is unsealed. */
+    /** Returns false while the leader must not start jobs. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;
     readonly onRemoved: RemovalListener;
@@ -92,7 +94,7 @@ export class ScheduledJobWorker {
     this.#log = options.log;
     this.#timers = new TimerRunner(options.runtime, options.log, this.#closing.signal);
     const onDrained = (): void => {
-      if (this.#wasQueueFull) this.#scheduleScan(0);
+      if (this.#wasQueueFull) this.#wake?.();
     };
     const createQueue = (limits: Omit<FairQueueLimits, 'waitingPerGroupMax'>): FairQueue =>
       new FairQueue({ ...limits, waitingPerGroupMax: scheduledJobsPerScanMax }, onDrained);
@@ -109,68 +111,51 @@ export class ScheduledJobWorker {
       runningPerGroupMax: internalMax,
     });
     this.#untrustedQueue = createQueue({ ...external, sharedMax: internalMax, runningPerGroupMax: internalMax / 2 });
-    this.#scheduleScan(jobScanIntervalMs);
   }
 
   /** Job counts since process start. */
-  get counts(): { readonly done: number; readonly failed: number; readonly running: number } {
-    return {
-      done: this.#doneCount,
-      failed: this.#failedCount,
-      running: this.#externalQueue.runningCount + this.#internalQueue.runningCount + this.#untrustedQueue.runningCount,
-    };
+  get counts(): { readonly done: number; readonly failed: number } {
+    return { done: this.#doneCount, failed: this.#failedCount };
   }
 
   /** Aborts outbound calls and waits for running jobs to finish. */
   async close(): Promise<void> {
     this.#closing.abort();
-    clearTimeout(this.#timer);
-    await this.#currentScan;
     const queues = [this.#externalQueue, this.#internalQueue, this.#untrustedQueue, this.#leaseBatcher];
     await Promise.all(queues.map((queue) => queue.close()));
   }
 
-  #scheduleScan(ms: number): void {
-    if (this.#closing.signal.aborted) return;
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
-      this.#currentScan = this.#scan().finally(() => this.#scheduleScan(this.#cursor === '' ? jobScanIntervalMs : 0));
-    }, ms);
-  }
-
   /** Queues the next page of jobs whose scheduled time has passed. The scan restarts after it reaches the end. */
-  async #scan(): Promise<void> {
+  readonly run = async (round: Round): Promise<boolean> => {
+    this.#wake = round.wake;
     const from = this.#cursor;
     this.#cursor = '';
-    if (!this.#shouldRun()) return;
-    try {
-      const now = await this.#runtime.confirmRead(performance.now() + jobDeadlineMs);
-      this.#lastScanMs = now;
-      const keys = await listDueJobs(this.#runtime.state(internalMountId), {
-        nowMs: now,
-        from,
-        limit: scheduledJobsPerScanMax,
-      });
-      if (from === '') this.#wasQueueFull = false;
-      const leasesByMount = new Map<string, DueJob[]>();
-      for (const due of keys) {
-        try {
-          if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
-        } catch (error) {
-          if (isClusterFailure(error)) throw error;
-          this.#runtime.jobFailures.add(`the scheduling of a job of the mount with the ID ${due.mount}`, error);
-        }
+    if (!this.#shouldRun()) return false;
+    const now = await this.#runtime.confirmRead(performance.now() + jobDeadlineMs);
+    this.#lastScanMs = now;
+    const keys = await listDueJobs(this.#runtime.state(internalMountId), {
+      nowMs: now,
+      from,
+      limit: scheduledJobsPerScanMax,
+    });
+    if (!round.isCurrent()) return false;
+    if (from === '') this.#wasQueueFull = false;
+    const leasesByMount = new Map<string, DueJob[]>();
+    for (const due of keys) {
+      try {
+        if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
+      } catch (error) {
+        if (isClusterFailure(error)) throw error;
+        this.#runtime.jobFailures.add(`the scheduling of a job of the mount with the ID ${due.mount}`, error);
       }
-      for (const [mount, leases] of leasesByMount)
-        this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#runtime, mount) }, leases, (batch) =>
-          this.#runLeaseBatch(batch, now),
-        );
-      if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
-    } catch (error) {
-      // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
-      if (!(error instanceof LockstepError)) this.#onFault(error);
     }
-  }
+    for (const [mount, leases] of leasesByMount)
+      this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#runtime, mount) }, leases, (batch) =>
+        this.#runtime.bindWrites(() => this.#runLeaseBatch(batch, now, round)),
+      );
+    if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
+    return this.#cursor !== '';
+  };
 
   /**
    * Queues a job, grouping jobs by mount and external system. Returns false if the job's group is full. A lease that
@@ -194,7 +179,8 @@ export class ScheduledJobWorker {
       name: `${due.mount}/${key}`,
       group: `${mountId}/${system ?? ''}`,
       tenant: findTenant(runtime, due.mount),
-      run: () => this.#runJob(due, now),
+      // A job outlives the round that queues it.
+      run: () => runtime.bindWrites(() => this.#runJob(due, now)),
     };
     if (mount?.engine.isSelfContained !== true) return this.#externalQueue.add(work);
     if (system !== undefined) return this.#untrustedQueue.add(work);
@@ -206,10 +192,9 @@ export class ScheduledJobWorker {
   }
 
   /** Ends leases in one transaction. If that fails, ends each one separately, so that one lease cannot block the rest. */
-  async #runLeaseBatch(batch: readonly DueJob[], now: TimeMs): Promise<void> {
-    // Drop the batch if this node is sealed or no longer the leader. The next leader finds these leases in its own
-    // scan.
-    if (!this.#shouldRun()) return;
+  async #runLeaseBatch(batch: readonly DueJob[], now: TimeMs, round: Round): Promise<void> {
+    // The next scan, on any leader, finds the leases of a dropped batch.
+    if (!round.isCurrent()) return;
     try {
       if (!areRequestedCallsAllowed(this.#runtime)) return;
       await this.#endLeases(batch, this.#createJobContext(now));
@@ -337,7 +322,7 @@ export class ScheduledJobWorker {
     });
     runtime.jobFailures.clear(id);
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
-    if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
+    if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#wake?.();
   }
 
   async #deferRevocation(due: DueJob, { now, recorder }: LeaseRun, error: unknown): Promise<void> {

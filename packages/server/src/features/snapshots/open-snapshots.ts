@@ -1,12 +1,9 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
-import { listMemberIds } from '@lockstep/core/raft/membership';
-import type { CarryoverRuntime } from '../containment/carryover.ts';
 import { logTaskFailure, type Logger } from '../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../apply/state-machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
-import { MembershipPreserver, type MembershipPreserverOptions } from '../cluster/membership-carryover.ts';
 import { RestoreFileStore } from './restore/restore-file-store.ts';
 import { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import { RestoreInstaller, type RestorePeerTransport } from './restore/restore-installer.ts';
@@ -17,8 +14,10 @@ import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingRestore } from '../../apply/control-entry.ts';
+import type { LogWriter } from '../../request/runtime-interfaces.ts';
+import type { Carryover } from '../../request/record-rules.ts';
 
-// Assembles a node's snapshot save and restore components for open-node.ts.
+// Assembles a node's snapshot save and restore components.
 
 export interface RestoreInstallerAndFileStore {
   readonly restores: RestoreInstaller;
@@ -110,7 +109,7 @@ export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pull: SnapshotDownloader;
-  readonly runtime: CarryoverRuntime;
+  readonly runtime: LogWriter;
   readonly log: Logger;
   readonly opened: AsyncDisposableStack;
   readonly wallMs: () => number;
@@ -120,7 +119,7 @@ export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
 /** Creates the services behind the snapshot save and restore routes. */
 export function createSnapshotServices(
   deps: SnapshotDependencies,
-  readBootstrapCa: MembershipPreserverOptions['readBootstrapCa'],
+  carryovers: readonly Carryover[],
 ): {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
@@ -134,19 +133,9 @@ export function createSnapshotServices(
     nodeName: config.node.name,
     clusterId: config.clusterId,
   });
-  const carryover = new MembershipPreserver({
-    dataDirectory: config.dataDirectory,
-    runtime,
-    isSealed: () => deps.sealController.isSealed,
-    listMembers: () => listMemberIds(consensus.status().membership),
-    readBootstrapCa,
-    setTimer: deps.setTimer,
-    onFault: (error) => logTaskFailure(deps.log.named('storage'), 'restore-failed', error),
-  });
-  deps.opened.defer(() => carryover.close());
   const restorer = new SnapshotRestorer({
     ...deps,
-    carryover,
+    carryovers,
     clusterId: config.clusterId,
     leaderAddress: () => findLeaderAddress(consensus.status()),
     readTime: async () => ({

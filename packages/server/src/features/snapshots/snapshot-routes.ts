@@ -11,7 +11,7 @@ import type { SnapshotSaver } from './save-snapshot.ts';
 import { timeRewindMsMin } from '../../limits.ts';
 import { planRewindMs, rewindClusterTime, type RewindContext } from '../time/rewind-route.ts';
 
-interface SnapshotContext extends RewindContext {
+export interface SnapshotContext extends RewindContext {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
   readonly config: { readonly dataDirectory: string };

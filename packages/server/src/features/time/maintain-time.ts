@@ -10,8 +10,7 @@ import { findTimerRule } from '@lockstep/contract/scheduled-job';
 import type { Logger } from '../../telemetry/log.ts';
 
 /**
- * Records a checkpoint of the cluster time if one is due, and wakes one batch of calendar timers after a rewind. The leader
- * calls it before each cleanup round.
+ * Records a checkpoint of the cluster time if one is due, and wakes one batch of calendar timers after a rewind.
  *
  * @returns The number of timers that it examined. Call it again at once unless that is 0.
  */

@@ -11,6 +11,7 @@ import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';
 import { getClockOriginMs } from './thread-channel.ts';
 import { WorkerThread } from './worker-thread.ts';
+import { inventoryFeature } from '../../features/inventory/feature.ts';
 
 export interface RequestWorkersOptions extends Omit<MainThreadComponents, 'onCorruption'> {
   readonly state: StateDb;
@@ -87,7 +88,7 @@ class RequestWorkers {
   }
 
   async start(): Promise<void> {
-    this.#components.node.useWriter.watchWorkers(async () => {
+    this.#components.node.features.use(inventoryFeature).useWriter.watchWorkers(async () => {
       await Promise.all([...this.#threads].map((thread) => thread.collectUses()));
     });
     this.#timers.add(

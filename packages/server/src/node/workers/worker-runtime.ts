@@ -122,6 +122,9 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
       wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
     attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
     databasePlugins: requireMainThread,
+    get records() {
+      return requireMainThread();
+    },
     get plugins() {
       return requireMainThread();
     },

@@ -11,3 +11,8 @@ export class ConflictError extends LockstepError {
     this.conflict = conflict;
   }
 }
+
+/** Returns the error that ends work whose earlier reads no longer describe the state. */
+export function createRestoredError(): LockstepError {
+  return new LockstepError('unavailable', 'a restore or a rewind has replaced the state; try again');
+}

@@ -21,8 +21,6 @@ export interface MetricsSource {
   /** Returns the space on the fullest audit volume, or undefined if the node writes no audit file. */
   readonly auditSpace: () => Pick<DiskSpace, 'freeBytes' | 'warnBytes'> | undefined;
   readonly offloadQueue: () => number;
-  readonly keysSwept: () => number;
-  readonly dueWork: () => { readonly done: number; readonly failed: number; readonly running: number };
   /** Returns 1 if the node's state is corrupt, otherwise 0. */
   readonly isStateCorrupt: () => number;
   readonly scrubPasses: () => number;
@@ -67,13 +65,6 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
     ['lockstep_log_disk_stalls_total', 'Stalled log writes', () => status().diskStalls],
     ...auditCounters(source),
     ...autopilotCounters(source),
-    [
-      'lockstep_scheduled_jobs_completed_total',
-      'Completed scheduled jobs, such as lease revocations and rotations',
-      () => source.dueWork().done,
-    ],
-    ['lockstep_scheduled_jobs_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
-    ['lockstep_swept_keys_total', 'Expired keys removed from the state', source.keysSwept],
     ['vault_raft_apply', 'Alias of lockstep_raft_committed_entries_total', () => status().committedEntries],
     ['vault_core_leadership_lost_count', 'Times that this node stopped leading', () => status().leadershipsLost],
     ...barrierCounters(source),

@@ -91,7 +91,7 @@ export class Metrics {
       registers,
     });
     build.set({ version }, 1);
-    this.#registerCounters([
+    this.registerCounters([
       ['lockstep_requests_shed_total', 'Requests refused because the node was overloaded', () => this.#shedRequests],
       [
         'lockstep_connections_shed_total',
@@ -102,7 +102,7 @@ export class Metrics {
       ['vault_token_create_count', 'Stored tokens that this node issued', () => this.#issuedTokens],
       ['vault_token_store_count', 'Alias of vault_token_create_count', () => this.#issuedTokens],
     ]);
-    this.#registerGauges([
+    this.registerGauges([
       ['lockstep_requests_in_flight', 'Requests in flight', () => this.#countInFlight()],
       ['vault_core_in_flight_requests', 'Requests in flight', () => this.#countInFlight()],
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
@@ -112,12 +112,12 @@ export class Metrics {
 
   /** Registers the metrics that are read from the node's components. Call it once they are open. */
   watch(source: MetricsSource): void {
-    this.#registerCounters(defineCounters(source));
-    this.#registerGauges(defineGauges(source));
+    this.registerCounters(defineCounters(source));
+    this.registerGauges(defineGauges(source));
   }
 
   watchTraces(counts: () => TraceExportCounts): void {
-    this.#registerCounters([
+    this.registerCounters([
       ['lockstep_traces_sent_total', 'Traces sent to the collector', () => counts().sent],
       [
         'lockstep_traces_dropped_total',
@@ -132,8 +132,8 @@ export class Metrics {
     workers: Readonly<Record<'running' | 'restarts' | 'completed' | 'inFlight', () => number>>,
   ): void {
     this.#countInFlight = workers.inFlight;
-    this.#registerGauges([['lockstep_request_workers', 'Request workers that accept connections', workers.running]]);
-    this.#registerCounters([
+    this.registerGauges([['lockstep_request_workers', 'Request workers that accept connections', workers.running]]);
+    this.registerCounters([
       ['lockstep_request_worker_restarts_total', 'Restarts of request workers', workers.restarts],
       ['lockstep_request_worker_requests_total', 'Requests that ran in a request worker', workers.completed],
     ]);
@@ -210,7 +210,7 @@ export class Metrics {
     this.#sealCalls.observe({ seal, operation, outcome }, seconds);
   }
 
-  #registerCounters(rows: readonly MetricDefinition[]): void {
+  registerCounters(rows: readonly MetricDefinition[]): void {
     for (const [name, help, value] of rows) {
       const counter: Counter = new Counter({
         name,
@@ -224,7 +224,7 @@ export class Metrics {
     }
   }
 
-  #registerGauges(rows: readonly MetricDefinition[]): void {
+  registerGauges(rows: readonly MetricDefinition[]): void {
     for (const [name, help, value] of rows) {
       const gauge: Gauge = new Gauge({ name, help, registers: [this.registry], collect: () => gauge.set(value()) });
     }

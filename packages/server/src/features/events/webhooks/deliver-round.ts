@@ -20,8 +20,8 @@ export interface WebhookDeliveryDependencies {
   readonly runtime: LogWriter & TokenVerifier & Pick<Runtime, 'uses' | 'estimateNowMs'>;
   /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
-  /** Whether this node is the leader, and unsealed. */
-  readonly isDue: () => boolean;
+  /** See `Round` in `leader-tasks.ts`. */
+  readonly isCurrent: () => boolean;
   readonly signal: AbortSignal;
 }
 
@@ -41,7 +41,7 @@ export async function deliverPendingWebhookEvents(
   context: WebhookDeliveryDependencies,
   name: string,
 ): Promise<boolean> {
-  const { runtime, isDue, signal } = context;
+  const { runtime } = context;
   const mount = clusterMounts.event;
   if (!hasWork(runtime, readWebhookProgress(runtime.state(mount), name))) return false;
   // Confirm the quorum first, so that a deposed leader does not deliver events.
@@ -51,11 +51,9 @@ export async function deliverPendingWebhookEvents(
   const webhook = readWebhook(runtime.state(mount), name);
   const before = readWebhookProgress(runtime.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
-  const { restoredIndex } = runtime;
   const key = webhookProgressStorageKey(name);
   const expects = [{ kind: 'unchanged', mount, key, version: runtime.state(mount).version(key) }] as const;
-  const isCurrent = (): boolean =>
-    !signal.aborted && isDue() && runtime.restoredIndex === restoredIndex && runtime.areExpectationsMet(expects, now);
+  const isCurrent = (): boolean => context.isCurrent() && runtime.areExpectationsMet(expects, now);
   const mayContinue = (): boolean =>
     elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && areRequestedCallsAllowed(runtime);
   const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);

@@ -50,7 +50,7 @@ export class UseSweeper {
   }
 
   /**
-   * Examines the next page of keys, if a scan is due. The leader calls it in each cleanup round.
+   * Examines the next page of keys, if a scan is due.
    *
    * @param estimatedNowMs - The approximate cluster time. It decides only whether a scan starts.
    */

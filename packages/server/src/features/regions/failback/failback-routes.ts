@@ -11,13 +11,13 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import { decodeTransaction, type Transaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { recordInBatches } from '../../../request/batches.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import type { LogWriter } from '../../../request/runtime-interfaces.ts';
+import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
 import { failbackEntriesPerRequestMax, failbackRequestBytesMax } from './limits.ts';
 import { examineLostTransaction } from './lost-transaction.ts';
 
 interface FailbackContext {
-  readonly runtime: LogWriter;
+  readonly runtime: EngineRunner;
   readonly sealController: Pick<SealController, 'barrier'>;
 }
 
@@ -91,7 +91,11 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
 }
 
 /** Repeats lost facts in one transaction, unless their expectations make it too large or one of them fails. */
-async function repeatFacts(runtime: LogWriter, transaction: Transaction, positions: readonly number[]): Promise<void> {
+async function repeatFacts(
+  runtime: EngineRunner,
+  transaction: Transaction,
+  positions: readonly number[],
+): Promise<void> {
   await recordInBatches(runtime, positions, {
     bytesMax: transactionBytesMax,
     build: (part) => {

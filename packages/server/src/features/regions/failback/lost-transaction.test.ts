@@ -10,6 +10,7 @@ import type { FactRecord, TransactionExpectation } from '../../../apply/transact
 import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { sweepTokenChildrenAndLeases } from '../../cleanup/sweep-token-dependents.ts';
 import { examineLostTransaction, isCleanupTransaction } from './lost-transaction.ts';
+import { leasesFeature } from '../../leases/feature.ts';
 
 const record = (mount: string, fact: Uint8Array): FactRecord => ({ mount: MountId(mount), factVersion: 6, fact });
 const unchanged = (mount: string, key: string): TransactionExpectation => ({
@@ -49,6 +50,8 @@ test('a repeated revocation does not conflict with a renewal', () => {
   const [state, reads] = [new MemoryState().readable, new ReadSet()];
   const facts = [token, { ...lease, mount: MountId('lease') }];
   const transaction = { facts, expects: [], idempotency: undefined, restoredIndex: 0 };
-  expect(examineLostTransaction({ state: (mount) => reads.track(mount, state) }, transaction)).toHaveLength(2);
+  expect(
+    examineLostTransaction({ state: (mount) => reads.track(mount, state), features: leasesFeature }, transaction),
+  ).toHaveLength(2);
   expect(reads.take([]).filter(({ mount }) => facts.some((fact) => fact.mount === mount))).toEqual([]);
 });

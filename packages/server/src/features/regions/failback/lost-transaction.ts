@@ -1,25 +1,21 @@
-import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenStorageKey } from '@lockstep/auth/token/keys';
-import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { isObject } from '@lockstep/contract/fields';
 import { type MountId, splitMountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
-import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import { clusterMounts, getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForMountId } from '../../../apply/mount-engines.ts';
 import type { FactRecord, Transaction } from '../../../apply/transaction.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { findMountedEngine } from '../../../request/resolve-mount.ts';
 import { findScope } from '../../../request/scope.ts';
-import { isMissing } from '../../containment/carryover.ts';
-import { findContainmentScope } from '../../containment/store.ts';
+import type { RuntimeFeatures } from '../../../request/runtime-features.ts';
+import { type RecordRules, getBuiltInMountId } from '../../../request/record-rules.ts';
 
-type Runtime = Pick<StateReader, 'state'>;
+type Runtime = Pick<StateReader, 'state'> & { readonly features: Pick<RuntimeFeatures, 'records'> };
 
 /** A fact of a transaction that a promotion lost. */
 export interface LostFact {
@@ -39,8 +35,9 @@ const publicIdTypes = /^(?:alias|entity|group|mfaEnforcement|mfaMethod|mount|nam
 export function examineLostTransaction(runtime: Runtime, transaction: Transaction): readonly LostFact[] {
   const isCleanup = isCleanupTransaction(transaction);
   return transaction.facts.flatMap((record): readonly LostFact[] => {
-    if (record.mount === internalMountId || record.mount === clusterMounts.uses) return [];
     const { namespace, localId } = splitMountId(record.mount);
+    const rules = runtime.features.records.filter(({ mount }) => getBuiltInMountId(mount) === localId);
+    if (rules.length > 0 && rules.every(({ afterPromotion }) => afterPromotion === 'ignored')) return [];
     const system = runtime.state(getSiblingMounts(record.mount).system);
     const fact = findEngineForMountId(record.mount, system)?.decodeFact(record.fact);
     const fields = isObject(fact) ? fact : {};
@@ -53,7 +50,7 @@ export function examineLostTransaction(runtime: Runtime, transaction: Transactio
       type,
       name: findSubject(system, type, fields),
     };
-    const repeated = isCleanup ? undefined : selectFactToRepeat(runtime, record);
+    const repeated = isCleanup ? undefined : selectFactToRepeat(runtime, record, rules);
     return [{ description, repeat: repeated === undefined ? undefined : { ...record, fact: repeated } }];
   });
 }
@@ -64,22 +61,13 @@ function findSubject(system: ReadableState, type: string, fields: { readonly [na
   return name ?? findMountedEngine(system, id)?.view.path ?? id;
 }
 
-function selectFactToRepeat(runtime: Runtime, { mount, fact: bytes }: FactRecord): Uint8Array | undefined {
+function selectFactToRepeat(runtime: Runtime, lost: FactRecord, rules: readonly RecordRules[]): Uint8Array | undefined {
+  if (rules.length > 0)
+    return rules
+      .map(({ afterPromotion: select }) => (typeof select === 'function' ? select(runtime, lost) : undefined))
+      .find(Boolean);
+  const { mount, fact: bytes } = lost;
   const state = runtime.state(mount);
-  const untracked = ignoreConflicts(state, 'the holder of a token or lease must not stop the failback by renewing it');
-  if (mount === clusterMounts.token) {
-    const fact = tokenFacts.decode(bytes);
-    if (fact.type === 'containmentStarted')
-      return isMissing(runtime, fact) && findContainmentScope(runtime, fact) !== undefined ? bytes : undefined;
-    if (fact.type === 'principalRetired') return findRetirement(state, fact.principal) ? undefined : bytes;
-    return fact.type === 'tokenRevoked' && readTokenRecord(untracked, fact.id) !== undefined ? bytes : undefined;
-  }
-  if (isLeaseMount(mount)) {
-    const fact = leaseFacts.decode(bytes);
-    if (fact.type !== 'leaseRevocationsStarted') return undefined;
-    const ids = fact.ids.filter((id) => readLease(untracked, id)?.isRevoking === false);
-    return ids.length === 0 ? undefined : leaseFacts.encode({ ...fact, ids });
-  }
   const found = findMountedEngine(runtime.state(getSiblingMounts(mount).system), mount);
   return found?.leftMs === undefined && found?.engine.repeatsLostFact?.(bytes, state) === true ? bytes : undefined;
 }

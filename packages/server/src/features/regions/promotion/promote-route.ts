@@ -8,7 +8,7 @@ import type { StandbyResponse } from './plan-promotion.ts';
 import type { PromotionSurvey, RegionPromoter } from './region-promoter.ts';
 
 interface PromoteContext {
-  readonly promoter: RegionPromoter;
+  readonly promoter: Pick<RegionPromoter, 'survey' | 'promote'>;
 }
 
 const fields = refuseNulls({

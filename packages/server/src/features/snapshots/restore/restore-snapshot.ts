@@ -21,29 +21,21 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
-import type { MembershipPreserver } from '../../cluster/membership-carryover.ts';
 import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
-import {
-  type CarryoverRuntime,
-  saveContainments,
-  saveItems,
-  writeContainmentsBack,
-  writeItemsBack,
-} from '../../containment/carryover.ts';
+import type { Carryover, RestoreCapture } from '../../../request/record-rules.ts';
 
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
   readonly state: StateDb;
-  readonly runtime: CarryoverRuntime;
   readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
   readonly folder: RestoreFileStore;
   readonly restores: RestoreInstaller;
-  readonly carryover: Pick<MembershipPreserver, 'preserveAcross'>;
+  readonly carryovers: readonly Carryover[];
   readonly pull: SnapshotDownloader;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns the leader's API address, or undefined if there is no leader. */
@@ -107,7 +99,7 @@ export class SnapshotRestorer {
   }
 
   async #restore(request: RestoreRequest): Promise<RestoreResult> {
-    const { folder, carryover } = this.#deps;
+    const { folder, carryovers } = this.#deps;
     const { force } = request;
     const file = await this.#receive(request);
     const { id, saved } = file;
@@ -117,10 +109,12 @@ export class SnapshotRestorer {
       await releaseMemberSpace(this.#getMembers(), id);
       throw error;
     });
-    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares, request }), {
-      isForced: force,
-    });
-    return { index, saved, isSealed: needsShares };
+    // Each carryover surrounds the later ones and the commit.
+    const run = ([carry, ...rest]: readonly Carryover[], captures: readonly RestoreCapture[]): Promise<LogIndex> =>
+      carry === undefined
+        ? this.#commit({ id, saved, seal, needsShares, request, captures })
+        : carry((capture) => run(rest, captures.concat(capture ?? [])), { isForced: force, needsShares });
+    return { index: await run(carryovers, []), saved, isSealed: needsShares };
   }
 
   /** Stores the upload, and reserves space for it as it grows. */
@@ -318,33 +312,26 @@ export class SnapshotRestorer {
     readonly seal: SealConfiguration | undefined;
     readonly needsShares: boolean;
     readonly request: RestoreRequest;
+    readonly captures: readonly RestoreCapture[];
   }): Promise<LogIndex> {
-    const { runtime, consensus } = this.#deps;
+    const { consensus } = this.#deps;
     const { id, saved, seal, needsShares } = options;
-    const items = await saveItems(runtime);
     const time = await this.#chooseTime(saved, options.request);
-    // A containment that entered the log after these are saved, and before the restore, would be acknowledged and lost.
+    // A record that entered the log after the captures, and before the restore, would be acknowledged and lost.
     using held = new DisposableStack();
     held.use(consensus.holdTransactions());
     const { lastIndex, term } = consensus.status().raft;
     await this.#waitUntilApplied(lastIndex);
-    const { containments, carried } = await saveContainments(runtime);
+    const carried = { containments: undefined };
+    for (const capture of options.captures) Object.assign(carried, await capture());
     this.#requireReady();
     if (consensus.status().raft.term !== term)
       throw new LockstepError('no-leader', 'the leader has changed; nothing was restored, try again');
-    const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved), containments: carried };
+    const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved), ...carried };
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
     const proposed = this.#propose(data, needsShares);
     held.dispose();
-    const index = await proposed;
-    if (needsShares || carried === undefined) return index;
-    // If this fails, the leader's scanner writes the containments back without their names and items.
-    await writeContainmentsBack(runtime, containments)
-      .then(() => writeItemsBack(runtime, items))
-      .catch((error: unknown) => {
-        if (!(error instanceof LockstepError)) throw error;
-      });
-    return index;
+    return await proposed;
   }
 
   #waitUntilApplied(index: LogIndex): Promise<void> {

@@ -3,36 +3,50 @@ import type { Engine, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Consensus } from '@lockstep/core/port';
 import type { MountPlugins } from '@lockstep/engine-system/mount-plugin';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { MountOwner } from '../../apply/plugins/facts.generated.ts';
-import type { Runtime } from '../../request/runtime.ts';
 import type { PluginRunner } from '../../request/runtime-features.ts';
-import type { Logger } from '../../telemetry/log.ts';
-import type { MemberQueries } from '../../background/member-queries.ts';
+import { toErrorLogFields } from '../../telemetry/log.ts';
 import { createFencingWait } from '../regions/promotion/fencing-wait.ts';
 import { CallForwarder } from './forward-calls.ts';
 import { buildInternalRequest, type InstanceCaller, toLockstepError } from './instance-calls.ts';
 import { renewPluginLease, revokePluginLease } from './leases.ts';
 import { renewPluginLogin } from './logins.ts';
 import { awaitInstances, createMountPlugins, listPluginMounts } from './mount-plugins.ts';
-import { PluginCatalog, type PluginSettings } from './plugin-catalog.ts';
+import { PluginCatalog } from './plugin-catalog.ts';
 import { PluginInstances } from './plugin-instances.ts';
 import { PluginRequests } from './plugin-requests.ts';
 import { pluginRoutes } from './plugin-routes.ts';
 import { createReloadRoutes } from './reload-route.ts';
 import { createStatusRoute } from './status-route.ts';
+import type { Feature, FeatureContext } from '../feature.ts';
+import { isUnsealedLeader } from '../../background/leader-tasks.ts';
+import { registerPluginGauge } from './plugin-gauge.ts';
 
-export interface PluginFeatureOptions {
-  readonly plugins: PluginSettings;
-  readonly consensus: Pick<Consensus, 'status' | 'callMember'>;
-  readonly memberQueries: MemberQueries;
-  readonly sealController: { readonly isSealed: boolean };
-  readonly log: Logger;
-}
+export const pluginsFeature: Feature<Plugins> = {
+  records: [{ mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
+  create: createPlugins,
+  routes: ({ routes }) => [{ mount: 'system', engine: routes }],
+  gauges: ({ metrics, listStates }) => registerPluginGauge(metrics.registry, listStates),
+  // This is no leader task, because a former leader must stop its instances.
+  start: ({ instances, log, opened }) => {
+    const timer = setInterval(() => {
+      try {
+        instances.reconcile();
+      } catch (error) {
+        if (!(error instanceof LockstepError)) log.error('plugin-fault', toErrorLogFields(error));
+      }
+    }, 1_000);
+    opened.defer(() => instances.close());
+    opened.defer(() => clearInterval(timer));
+  },
+};
 
-export interface PluginFeature {
+interface Plugins {
+  readonly instances: PluginInstances;
+  /** Returns the state of each mount's instance, if this node runs them. */
+  readonly listStates: () => readonly string[];
   readonly catalog: PluginCatalog;
   /** The routes of `sys/plugins`. */
   readonly routes: Engine;
@@ -42,14 +56,13 @@ export interface PluginFeature {
   readonly awaitInstances: (ids: readonly MountId[]) => Promise<Reply>;
 }
 
-export function createPluginFeature(runtime: Runtime, options: PluginFeatureOptions): PluginFeature {
-  const { consensus, memberQueries, sealController, log } = options;
-  const catalog = new PluginCatalog(options.plugins, () => runtime.state(clusterMounts.system));
+function createPlugins(node: FeatureContext): Plugins {
+  const { runtime, consensus, memberQueries, log } = node;
+  const catalog = new PluginCatalog(node.config, () => runtime.state(clusterMounts.system));
   const isFencingRuledOut = createFencingWait(consensus, () => performance.now());
   const findOwner = (): MountOwner | undefined => {
     const { id, raft } = consensus.status();
-    const isOwner = raft.role === 'leader' && !sealController.isSealed && isFencingRuledOut();
-    return isOwner ? { node: id, term: raft.term } : undefined;
+    return isUnsealedLeader(node) && isFencingRuledOut() ? { node: id, term: raft.term } : undefined;
   };
   const instances = new PluginInstances({ runtime, catalog, log, findOwner });
   const { send } = new CallForwarder(runtime, consensus, memberQueries, instances);
@@ -67,14 +80,13 @@ export function createPluginFeature(runtime: Runtime, options: PluginFeatureOpti
       auth: { renew: (call, token) => renewPluginLogin(send, call, token) },
     },
     readHelp: (mount, path, deadline) => readHelp(send, { mount, path, deadline }),
-    reconcile: () => instances.reconcile(),
-    listStates: () =>
-      findOwner() === undefined ? [] : listPluginMounts(runtime).map((mount) => instances.getStatus(mount).state),
-    close: () => instances.close(),
   };
   const routes = pluginRoutes(runtime, catalog, [...createReloadRoutes(starter), status]);
   return {
     catalog,
+    instances,
+    listStates: () =>
+      node.canReadState() && findOwner() ? listPluginMounts(runtime).map((one) => instances.getStatus(one).state) : [],
     routes,
     mountPlugins: createMountPlugins(starter),
     runner,

@@ -1,0 +1,16 @@
+import type { Feature } from '../feature.ts';
+import { defineRegionSealCheck } from '../seals/region-seals.ts';
+import { failbackRoutes } from './failback/failback-routes.ts';
+import { promoteRoute } from './promotion/promote-route.ts';
+import { regionRoutes } from './region-routes.ts';
+import { registerRegionGauges } from './region-gauges.ts';
+import { vaultReplicationRoutes } from './vault-replication.ts';
+
+export const regionsFeature: Feature = {
+  records: [{ mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
+  routes: (node) => [
+    { mount: 'system', engine: regionRoutes({ ...node.config, ...node, checkSeals: defineRegionSealCheck(node) }) },
+  ],
+  nodeRoutes: [promoteRoute, ...failbackRoutes, ...vaultReplicationRoutes],
+  gauges: ({ metrics, consensus, config }) => registerRegionGauges(metrics.registry, consensus, config.raftTimings),
+};

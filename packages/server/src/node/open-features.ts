@@ -1,0 +1,126 @@
+import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
+import { attachSessionCookie } from '../features/console/session-routes.ts';
+import type { AnyFeature, FeatureContext, FeatureFactory, NodeComponents, RouteSet } from '../features/feature.ts';
+import { LeaderTaskRunner } from '../background/leader-tasks.ts';
+import type { Runtime } from '../request/runtime.ts';
+import type { RuntimeFeatures } from '../request/runtime-features.ts';
+import { assertionPrefix } from '@lockstep/contract/errors';
+import { createMfaEngine } from '@lockstep/auth/identity/mfa/engine';
+import { createMfaEngineRuntime } from '../request/login/login-mfa.ts';
+import { createSystemEngine } from '@lockstep/engine-system/engine';
+import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
+import { forwardRequest } from '../features/migration/forward-request.ts';
+import { getBuiltInMountId } from '../request/record-rules.ts';
+import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
+import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engine';
+import { mountableEngines } from '../apply/mount-engines.ts';
+import { policyEngine } from '@lockstep/policy/engine';
+import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
+import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
+import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
+
+import * as registered from './register-features.ts';
+
+export const features: readonly AnyFeature[] = Object.values(registered);
+
+/** The features of one node. It creates the parts of each feature once, on first use. */
+export class NodeFeatures {
+  readonly #node: FeatureContext;
+  readonly #contexts = new Map<object, FeatureContext>();
+
+  constructor(runtime: Runtime, components: NodeComponents) {
+    this.#node = {
+      ...components,
+      runtime,
+      canReadState: () => !components.sealController.isSealed && components.state.integrity.corruption === undefined,
+      use: (feature) => this.use(feature),
+      listCarryovers: () =>
+        features.flatMap((one) =>
+          one.records.flatMap(({ afterRestore }) =>
+            afterRestore === 'reverted' ? [] : afterRestore(this.getContext(one)),
+          ),
+        ),
+    };
+  }
+
+  use<Parts>(feature: FeatureFactory<Parts>): Parts {
+    return this.getContext(feature);
+  }
+
+  /** Returns the argument of a feature's members. Its type differs for each feature, and `Feature` has checked it. */
+  getContext(feature: Partial<FeatureFactory<unknown>>): never {
+    if (!this.#contexts.has(feature))
+      this.#contexts.set(feature, Object.assign({ ...this.#node }, feature.create?.(this.#node)));
+    return this.#contexts.get(feature) as never;
+  }
+
+  /** Registers the gauges and starts the background work, which ends when `opened` is disposed. */
+  start(): void {
+    this.#node.runtime.jobFailures.logTo(this.#node.log);
+    const tasks = features.flatMap((feature) => {
+      const node = this.getContext(feature);
+      feature.gauges?.(node);
+      feature.start?.(node);
+      return feature.leaderTasks?.(node) ?? [];
+    });
+    this.#node.opened.adopt(new LeaderTaskRunner(this.#node, tasks), (runner) => runner.close());
+  }
+
+  /** Returns the routes, and the hooks for the steps of the pipeline that a feature implements. */
+  createHooks(nodeRoutes: RuntimeFeatures['nodeRoutes']): RuntimeFeatures {
+    const { runtime } = this.#node;
+    const { forwarding } = this.use(registered.migrationFeature);
+    const { signer } = this.use(registered.externalKeysFeature);
+    const { catalog, runner } = this.use(registered.pluginsFeature);
+    return {
+      mounts: this.#listRoutes().map(({ mount, ...set }) => ({
+        path: 'sys/',
+        id: getBuiltInMountId(mount ?? 'internal'),
+        ...set,
+      })),
+      nodeRoutes,
+      records: [...new Set(features.flatMap(({ records }) => records))],
+      forward: (request, context) => forwardRequest(forwarding, request, context),
+      externalTokens: {
+        getResolvedToken: (request) => forwarding.getResolvedToken(request),
+        find: (request, now) => forwarding.find(request, now),
+        wasValid: (token) => forwarding.tokens.wasRecentlyValid(token),
+      },
+      wrap: (context, reply) =>
+        wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
+      attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
+      signWithExternalKey: (request, signal) => signer.signForMount(request, signal),
+      databasePlugins: () => catalog.list(),
+      plugins: runner,
+    };
+  }
+
+  /** Lists the routes of the features and of the built-in engines. The last set at a path answers for unknown routes. */
+  #listRoutes(): readonly RouteSet[] {
+    const { runtime } = this.#node;
+    const mfa = createMfaEngine(createMfaEngineRuntime(runtime));
+    const system = createSystemEngine(
+      [...mountableEngines, runtime.tokenEngine],
+      (call, mount) => waitForUnmount(runtime, call, mount),
+      (call, path) => locateInDescendant(runtime, call, path),
+      this.use(registered.pluginsFeature).mountPlugins,
+    );
+    return [
+      { mount: 'token', path: 'auth/token/', engine: runtime.tokenEngine, isNamespaced: true },
+      { mount: 'cubbyhole', path: 'cubbyhole/', engine: cubbyhole, isNamespaced: true },
+      { mount: 'identity', path: 'identity/', engine: mfa, isNamespaced: true },
+      ...features.flatMap((one) => requireRecordRules(one, one.routes?.(this.getContext(one)) ?? [])),
+      { mount: 'identity', engine: mfaValidationEngine, isNamespaced: true },
+      { engine: toolsEngine, isNamespaced: true },
+      { mount: 'policy', engine: policyEngine, isNamespaced: true },
+      { mount: 'system', engine: system },
+    ];
+  }
+}
+
+/** Returns `sets`, unless one of them records facts in a mount for which the feature has no rules. */
+export function requireRecordRules({ records }: AnyFeature, sets: readonly RouteSet[]): readonly RouteSet[] {
+  const uncovered = sets.find(({ mount }) => mount !== undefined && !records.some((rules) => rules.mount === mount));
+  if (uncovered === undefined) return sets;
+  throw new Error(`${assertionPrefix}"${uncovered.engine.kind}" needs record rules for the mount "${uncovered.mount}"`);
+}
