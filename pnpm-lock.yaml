@@ -744,6 +744,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
     optionalDependencies:
       koffi:
         specifier: 'catalog:'
@@ -757,6 +760,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509

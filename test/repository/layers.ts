@@ -29,7 +29,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   x509: ['contract', 'net/ip-address'],
 
   // Access to an HSM.
-  pkcs11: ['contract'],
+  pkcs11: ['contract', 'net/concurrency-limiter'],
 
   // One-time passwords.
   otp: [],
@@ -63,7 +63,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'plugin-host'],
   // The processes and wire protocol of Vault's plugins.
-  'plugin-host': ['contract', 'x509'],
+  'plugin-host': ['contract', 'net/concurrency-limiter', 'x509'],
 
   // The web console uses only the HTTP API.
   console: ['contract/access-reports', 'contract/containment-reports', 'contract/service-reports'],
@@ -107,6 +107,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/secret-fields',
     'contract/service-reports',
     'contract/wire',
+    'net/concurrency-limiter',
     'net/list-verb',
     'service',
     'x509/der',

@@ -5,15 +5,15 @@ import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 function createLimiter(queuedMax: number, timeout: { queueTimeoutMs?: number } = {}) {
   const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, ...timeout }, (reason) => new Error(reason));
   const started: string[] = [];
-  const submit = (name: string, { signal = new AbortController().signal, address = '127.0.0.1' } = {}) => {
+  const submit = (name: string, { signal = new AbortController().signal, key = 'client' } = {}) => {
     const work = Promise.withResolvers<void>();
-    const result = limiter.run({ signal, address }, () => {
+    const task = (): Promise<void> => {
       started.push(name);
       return work.promise;
-    });
-    return { result, finish: work.resolve, fail: work.reject };
+    };
+    return { result: limiter.run(task, { key, signal }), finish: work.resolve, fail: work.reject };
   };
-  return { started, submit };
+  return { limiter, started, submit };
 }
 
 test('runs queued tasks in order of arrival, also after a failure', async () => {
@@ -64,14 +64,25 @@ test('refuses a task that has waited too long, and frees its place in the queue'
   expect(started).toEqual(['running', 'next']);
 });
 
-test('serves another network while one client fills the queue', async () => {
+test('serves another key while one fills the queue', async () => {
   const { started, submit } = createLimiter(3);
   const flood = ['running', 'flood 1', 'flood 2'].map((name) => submit(name));
   const evicted = submit('flood 3');
-  const other = submit('other', { address: '127.0.0.2' });
+  const other = submit('other', { key: 'other' });
   const tasks = [...flood, other, evicted];
   for (const { finish } of tasks) finish();
   await Promise.allSettled(tasks.map(({ result }) => result));
   expect(started).toEqual(['running', 'flood 1', 'other', 'flood 2']);
   await expect(evicted.result).rejects.toThrow('overloaded');
+});
+
+test('tryRun returns undefined for a refused task, and passes on the error of one that ran', async () => {
+  const { limiter, submit } = createLimiter(1);
+  submit('running').finish();
+  const failing = limiter.tryRun(() => Promise.reject(new Error('failed')), {});
+  const refused = limiter.tryRun(async () => 'ran', {});
+  expect([limiter.isIdle, limiter.hasFreeSlot, limiter.queuedCount]).toEqual([false, false, 1]);
+  await expect(failing).rejects.toThrow('failed');
+  expect(await refused).toBeUndefined();
+  expect([limiter.isIdle, limiter.hasFreeSlot, limiter.queuedCount]).toEqual([true, true, 0]);
 });

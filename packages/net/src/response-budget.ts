@@ -37,12 +37,14 @@ export function createResponseBudget(): ResponseBudget {
     { inFlightMax: 1, queuedMax: queuedTasksMax },
     () => new LockstepError('unavailable', "too many responses of this namespace's servers are waiting"),
   );
-  const runInTurn: ResponseBudget['runInTurn'] = (signal, task) =>
-    limiter.run({ address: undefined, signal }, async () => {
+  const runInTurn: ResponseBudget['runInTurn'] = (signal, task) => {
+    const runPaced = async (): Promise<void> => {
       const startMs = performance.now();
       await task();
       const elapsedMs = performance.now() - startMs;
       if (elapsedMs > slowTaskMs) await sleep(elapsedMs);
-    });
+    };
+    return limiter.run(runPaced, { signal });
+  };
   return { createMeter, runInTurn, paceReads: createReadPacer() };
 }

@@ -1,29 +1,29 @@
-/** A queue that serves client networks in round-robin order, and each network's items in FIFO order. */
+/** A queue that serves keys, such as client networks, in round-robin order, and each key's items in FIFO order. */
 export class RoundRobinQueue<T> {
-  readonly #networks = new Map<string, T[]>();
+  readonly #byKey = new Map<unknown, T[]>();
   #size = 0;
 
   get size(): number {
     return this.#size;
   }
 
-  /** Returns the number of items that one network has queued. */
-  count(network: string): number {
-    return this.#networks.get(network)?.length ?? 0;
+  /** Returns the number of items that one key has queued. */
+  count(key: unknown): number {
+    return this.#byKey.get(key)?.length ?? 0;
   }
 
-  add(network: string, item: T): void {
-    const items = this.#networks.get(network);
-    if (items === undefined) this.#networks.set(network, [item]);
+  add(key: unknown, item: T): void {
+    const items = this.#byKey.get(key);
+    if (items === undefined) this.#byKey.set(key, [item]);
     else items.push(item);
     this.#size++;
   }
 
   next(): T | undefined {
-    for (const [network, items] of this.#networks) {
+    for (const [key, items] of this.#byKey) {
       const item = items.shift();
-      this.#networks.delete(network);
-      if (items.length > 0) this.#networks.set(network, items);
+      this.#byKey.delete(key);
+      if (items.length > 0) this.#byKey.set(key, items);
       this.#size--;
       return item;
     }
@@ -31,23 +31,23 @@ export class RoundRobinQueue<T> {
   }
 
   /** Removes an item if it is queued. */
-  delete(network: string, item: T): void {
-    const items = this.#networks.get(network) ?? [];
+  delete(key: unknown, item: T): void {
+    const items = this.#byKey.get(key) ?? [];
     const at = items.indexOf(item);
     if (at === -1) return;
     items.splice(at, 1);
-    if (items.length === 0) this.#networks.delete(network);
+    if (items.length === 0) this.#byKey.delete(key);
     this.#size--;
   }
 
-  /** Finds the client with the most queued items, then removes and returns that client's newest item. */
+  /** Finds the key with the most queued items, then removes and returns that key's newest item. */
   evict(): T | undefined {
-    let longest: readonly [string, T[]] | undefined;
-    for (const entry of this.#networks) if (entry[1].length > (longest?.[1].length ?? 0)) longest = entry;
+    let longest: readonly [unknown, T[]] | undefined;
+    for (const entry of this.#byKey) if (entry[1].length > (longest?.[1].length ?? 0)) longest = entry;
     if (longest === undefined) return undefined;
-    const [network, items] = longest;
+    const [key, items] = longest;
     const item = items.pop();
-    if (items.length === 0) this.#networks.delete(network);
+    if (items.length === 0) this.#byKey.delete(key);
     this.#size--;
     return item;
   }

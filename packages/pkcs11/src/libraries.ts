@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { assert } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { untilAborted } from '@lockstep/contract/until-aborted';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { LibraryProcess } from './library-process.ts';
 import { processesMax, queuedRequestsMax, rejectedPinsMax, requestTimeoutMs } from './limits.ts';
 import { createProcessLoginGuard, type LoginGuard } from './login-guard.ts';
@@ -24,9 +25,7 @@ export interface TokenLogin {
 
 interface TokenQueue {
   readonly process: LibraryProcess;
-  /** Settles when the last queued request has finished. */
-  tail: Promise<unknown>;
-  queued: number;
+  readonly limiter: ConcurrencyLimiter;
 }
 
 /**
@@ -69,12 +68,9 @@ export class Pkcs11Libraries {
     signal: AbortSignal,
   ): Promise<ReturnType<TokenOperations[Name]>> {
     const queue = this.#getQueue(login);
-    if (queue.queued >= queuedRequestsMax)
-      throw new Pkcs11Error('unavailable', `too many requests are waiting for ${describeToken(login.token)}`);
-    queue.queued += 1;
     const request = { token: login.token, pin: login.pin.reveal(), operation, argument, mayLogIn: false };
-    const result = queue.tail.then(() => (signal.aborted ? undefined : this.#send(queue, login, request)));
-    queue.tail = result.catch(() => undefined).finally(() => void (queue.queued -= 1));
+    const send = async (): Promise<unknown> => (signal.aborted ? undefined : await this.#send(queue, login, request));
+    const result = queue.limiter.run(send, { signal });
     try {
       // The cast is safe because the child process implements `TokenOperations`.
       return (await untilAborted(result, signal)) as ReturnType<TokenOperations[Name]>;
@@ -101,13 +97,15 @@ export class Pkcs11Libraries {
     if (known !== undefined) return known;
     if (this.#queues.size >= processesMax) this.#stopIdleProcess();
     const process = new LibraryProcess(login.library, this.#environment, this.#timeoutMs);
-    const queue = { process, tail: Promise.resolve(), queued: 0 };
+    const message = `too many requests are waiting for ${describeToken(login.token)}`;
+    const limits = { inFlightMax: 1, queuedMax: queuedRequestsMax - 1 };
+    const queue = { process, limiter: new ConcurrencyLimiter(limits, () => new Pkcs11Error('unavailable', message)) };
     this.#queues.set(getTokenId(login), queue);
     return queue;
   }
 
   #stopIdleProcess(): void {
-    const idle = [...this.#queues].find(([, { queued }]) => queued === 0);
+    const idle = [...this.#queues].find(([, { limiter }]) => limiter.isIdle);
     if (idle === undefined) throw new Pkcs11Error('unavailable', `more than ${processesMax} tokens are in use at once`);
     const [id, queue] = idle;
     queue.process.stop();

@@ -1,28 +1,20 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { concurrentStorageCallsMax, storageCallsPerSecondMax, waitingStorageCallsMax } from './limits.ts';
 
 /** Runs one backend's calls to the node in order of arrival, within the limits on concurrency and rate. */
 export class CallQueue {
-  readonly #waiting: (() => void)[] = [];
-  #inFlight = 0;
+  readonly #limiter = new ConcurrencyLimiter(
+    { inFlightMax: concurrentStorageCallsMax, queuedMax: waitingStorageCallsMax },
+    () => new LockstepError('rate-limited', `the plugin has ${waitingStorageCallsMax} storage calls waiting`),
+  );
   /** The time at which the calls so far would have ended at the maximum rate. */
   #busyUntilMs = 0;
 
   /** Rejects with `rate-limited` if too many calls are waiting. */
   async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#inFlight < concurrentStorageCallsMax) this.#inFlight += 1;
-    else if (this.#waiting.length < waitingStorageCallsMax)
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    else throw new LockstepError('rate-limited', `the plugin has ${waitingStorageCallsMax} storage calls waiting`);
-    try {
-      await this.#limitRate();
-      return await work();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#inFlight -= 1;
-      else next();
-    }
+    return await this.#limiter.run(() => this.#limitRate().then(work));
   }
 
   /** Allows a burst of one second's calls. */

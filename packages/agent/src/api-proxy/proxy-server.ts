@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import {
   CustomVerbSocket,
   getNetworkSocket,
@@ -9,7 +10,6 @@ import {
 } from '@lockstep/net/list-verb';
 import { InputPacer } from '../socket/input-pacer.ts';
 import { connectionChargeBytes } from '../socket/limits.ts';
-import { FairQueue } from '../workload/fair-queue.ts';
 import { formatRefusal, forwardRequest, type ProxyResponse, type Upstream } from './forward-request.ts';
 import { activeRequestsMax, bodyBytesMax, bodyChunksMax, idleTimeoutMs, requestChargeBytes } from './limits.ts';
 import { findRefusal } from './request-rules.ts';
@@ -18,7 +18,10 @@ import { findRefusal } from './request-rules.ts';
 type Admit = (signal: AbortSignal, work: () => Promise<void>) => Promise<void>;
 
 /** Returns a function that serves HTTP on a paused connection of the workload. */
-export function createProxyServer(upstream: Upstream, sharedQueue: FairQueue): (socket: Socket) => Promise<void> {
+export function createProxyServer(
+  upstream: Upstream,
+  sharedQueue: ConcurrencyLimiter,
+): (socket: Socket) => Promise<void> {
   const pacer = new InputPacer();
   const admit = createAdmission(sharedQueue);
   const lastResponses = new WeakMap<Socket, ServerResponse>();
@@ -39,13 +42,11 @@ export function createProxyServer(upstream: Upstream, sharedQueue: FairQueue): (
 }
 
 /** A request never waits in the shared queue, where it would depend on the clients of other workloads. */
-function createAdmission(shared: FairQueue): Admit {
-  const [active, reserved] = [new FairQueue(activeRequestsMax), new FairQueue(1)];
-  return (signal, work) => {
-    const getSignal = (): AbortSignal => signal;
-    const selectQueue = (): FairQueue => (!reserved.hasRoom && shared.hasRoom ? shared : reserved);
-    return active.run(undefined, getSignal, () => selectQueue().run(undefined, getSignal, work));
-  };
+function createAdmission(shared: ConcurrencyLimiter): Admit {
+  const active = new ConcurrencyLimiter({ inFlightMax: activeRequestsMax });
+  const reserved = new ConcurrencyLimiter({ inFlightMax: 1 });
+  const selectQueue = (): ConcurrencyLimiter => (!reserved.hasFreeSlot && shared.hasFreeSlot ? shared : reserved);
+  return (signal, work) => active.tryRun(() => selectQueue().tryRun(work, { signal }), { signal });
 }
 
 async function serveRequest(

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import type { CertificateRequest } from '@lockstep/service/delivery/file-spec';
-import { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { requestCertificate } from './pki-certificate.ts';
 
@@ -12,7 +12,7 @@ it('generates none of the RSA keys that a stopped workload was waiting for', asy
     request: async () => (signedCount++, { kind: 'refused', code: 'denied', message: 'denied' }),
   };
   const stopped = new AbortController();
-  const options = { signal: stopped.signal, keyQueue: new FairQueue(1) };
+  const options = { signal: stopped.signal, keyQueue: new ConcurrencyLimiter({ inFlightMax: 1 }) };
   const requests = Array.from({ length: 5 }, () => requestCertificate(client, request, options));
   stopped.abort();
   await Promise.allSettled(requests);

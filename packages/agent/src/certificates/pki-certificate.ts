@@ -4,6 +4,7 @@ import { RequestError } from '@lockstep/client/request-error';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { decodePkiCertificate } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
+import type { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { encode, octetString, sequence } from '@lockstep/x509/der';
 import { encodeGeneralNames, parseIpAddress } from '@lockstep/x509/general-names';
 import * as oids from '@lockstep/x509/oids';
@@ -11,7 +12,6 @@ import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { CertificateRequest } from '@lockstep/service/delivery/file-spec';
-import type { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
 import type { WorkloadCertificate } from './renewed-certificate.ts';
@@ -20,11 +20,11 @@ import type { WorkloadCertificate } from './renewed-certificate.ts';
 export async function requestCertificate(
   client: Requester,
   request: CertificateRequest,
-  { signal, keyQueue }: { readonly signal: AbortSignal; readonly keyQueue: FairQueue },
+  { signal, keyQueue }: { readonly signal: AbortSignal; readonly keyQueue: ConcurrencyLimiter },
 ): Promise<WorkloadCertificate> {
   const [type = '', bits = '0'] = request.keyType.split('-');
   const generate = (): Promise<KeyPairKeyObjectResult> => generateKey(type, Number(bits));
-  const pair = await (type === 'rsa' ? keyQueue.run(client, () => signal, generate) : generate());
+  const pair = await (type === 'rsa' ? keyQueue.tryRun(generate, { key: client, signal }) : generate());
   if (pair === undefined) throw signal.reason;
   const { publicKey, privateKey } = pair;
   const record = { type, bits: Number(bits), pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) };

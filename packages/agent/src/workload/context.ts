@@ -1,13 +1,13 @@
 import { hostname } from 'node:os';
 import type { Client } from '@lockstep/client/client';
 import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { sharedRequestsMax } from '../api-proxy/limits.ts';
 import { SocketTable } from '../api-proxy/socket-table.ts';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
-import { FairQueue } from './fair-queue.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
@@ -38,14 +38,14 @@ export interface AgentContext extends AgentContextOptions {
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
   /** Admits the generation of RSA keys. */
-  readonly keyQueue: FairQueue;
+  readonly keyQueue: ConcurrencyLimiter;
   readonly steps: StepQueue;
   readonly hostName: string;
   readonly changes: ChangeFeeds;
   readonly reports: BundleReports;
   readonly socketTable: SocketTable;
   /** Admits the concurrent requests of all API proxies. */
-  readonly proxyQueue: FairQueue;
+  readonly proxyQueue: ConcurrencyLimiter;
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
@@ -60,12 +60,12 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(steps),
-    keyQueue: new FairQueue(rsaGenerationsMax),
+    keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),
     socketTable: new SocketTable(),
-    proxyQueue: new FairQueue(sharedRequestsMax),
+    proxyQueue: new ConcurrencyLimiter({ inFlightMax: sharedRequestsMax }),
   };
 }

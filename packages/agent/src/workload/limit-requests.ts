@@ -1,5 +1,5 @@
 import type { Outcome } from '@lockstep/client/client';
-import { FairQueue } from './fair-queue.ts';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { requestQueueWaitMsMax, requestsPerMountMax } from './limits.ts';
 import type { Requester } from './options.ts';
 
@@ -8,15 +8,16 @@ import type { Requester } from './options.ts';
  * that hangs delays no certificate. Tokens take turns, so a workload with many files cannot starve the others.
  */
 export function limitRequests(client: Requester): Requester {
-  const queues = new Map<string, FairQueue>();
+  const limits = { inFlightMax: requestsPerMountMax, queueTimeoutMs: requestQueueWaitMsMax };
+  const queues = new Map<string, ConcurrencyLimiter>();
   return {
     request: async (operation, path, data, options) => {
       const key = getQueueKey(path, data?.['lease_id']);
-      const queue = queues.get(key) ?? new FairQueue(requestsPerMountMax);
+      const queue = queues.get(key) ?? new ConcurrencyLimiter(limits);
       queues.set(key, queue);
       const send = (): Promise<Outcome> => client.request(operation, path, data, options);
       try {
-        const outcome = await queue.run(options?.token, () => AbortSignal.timeout(requestQueueWaitMsMax), send);
+        const outcome = await queue.tryRun(send, { key: options?.token });
         return outcome ?? buildBusyOutcome(key);
       } finally {
         if (queue.isIdle && queues.get(key) === queue) queues.delete(key);

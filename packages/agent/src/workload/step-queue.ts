@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { FairQueue } from './fair-queue.ts';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { stepPauseMsMax, stepPauseMsMin } from './limits.ts';
 
 /** Runs synchronous work in its owner's turn, and returns its result. */
@@ -10,22 +10,13 @@ export type RunStep = <Result>(step: () => Result) => Promise<Result>;
  * of workloads, files and sizes. Owners take turns, and a long step is followed by an equal pause for requests and sockets.
  */
 export class StepQueue {
-  readonly #queue = new FairQueue(1);
+  readonly #queue = new ConcurrencyLimiter({ inFlightMax: 1 });
   #resumeAtMs = 0;
 
   /** Returns the function that runs the steps of a new owner. */
   createRunner(): RunStep {
-    const owner = Symbol();
-    return (step) =>
-      new Promise((resolve, reject) => {
-        this.#queue
-          .run(
-            owner,
-            () => new AbortController().signal,
-            () => this.#run(step).then(resolve),
-          )
-          .catch(reject);
-      });
+    const key = Symbol();
+    return (step) => this.#queue.run(() => this.#run(step), { key });
   }
 
   async #run<Result>(step: () => Result): Promise<Result> {

@@ -1,5 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from '@lockstep/net/concurrency-limiter';
 
 /**
@@ -16,7 +17,7 @@ export function limitLogins<T>(
   work: () => Promise<T>,
 ): Promise<T> {
   const limiter = call.keep('logins', () => createLimiter(limits, system));
-  return limiter.run({ address: call.from?.address, signal: call.signal }, work);
+  return limiter.run(work, { key: getNetworkPrefix({ remoteAddress: call.from?.address }), signal: call.signal });
 }
 
 // A separate function, so that the long-lived limiter's closure does not retain the first login's call.

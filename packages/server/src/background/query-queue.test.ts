@@ -1,10 +1,10 @@
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { queryingTenantsMax, queuedQueriesMax } from '../limits.ts';
-import { QueryQueue, TenantQueryQueues } from './query-queue.ts';
+import { createQueryQueue, TenantQueryQueues } from './query-queue.ts';
 
 test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
-  const queue = new QueryQueue();
+  const queue = createQueryQueue();
   const log: string[] = [];
   const search = async (name: number): Promise<number> => {
     log.push(`${name} begins`);

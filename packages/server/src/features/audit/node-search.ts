@@ -5,7 +5,7 @@ import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated
 import { auditSearchTimeoutMs } from '../../limits.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { MemberRefusal } from '../../background/member-queries.ts';
-import { QueryQueue } from '../../background/query-queue.ts';
+import { createQueryQueue } from '../../background/query-queue.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice, type AuditDeviceConfig } from './prepare-device.ts';
 import type { AuditFileSearchParams, AuditSearchResult } from './search-audit.ts';
@@ -34,7 +34,7 @@ interface SearchDependencies {
 /** Searches this node's audit files, for itself and for other members. */
 export class NodeAuditSearcher {
   /** Searches run one at a time, so that they leave worker threads free for password hashing. */
-  readonly #queue = new QueryQueue();
+  readonly #queue = createQueryQueue();
   readonly #dependencies: SearchDependencies;
 
   constructor(dependencies: SearchDependencies) {

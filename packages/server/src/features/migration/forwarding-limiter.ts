@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from '@lockstep/net/concurrency-limiter';
 import { createClientDisconnectedError } from '../../offload/client-disconnected.ts';
 
@@ -24,7 +25,8 @@ export class ForwardingLimiter {
   }
 
   async run<T>(client: ForwardedRequestOrigin, task: () => Promise<T>): Promise<T> {
-    return await (client.isKnown ? this.#authenticated : this.#unauthenticated).run(client, task);
+    const options = { key: getNetworkPrefix({ remoteAddress: client.address }), signal: client.signal };
+    return await (client.isKnown ? this.#authenticated : this.#unauthenticated).run(task, options);
   }
 }
 
