@@ -114,6 +114,9 @@ catalogs:
     liquidjs:
       specifier: 10.31.1
       version: 10.31.1
+    lru-cache:
+      specifier: 11.6.6
+      version: 11.6.6
     mysql2:
       specifier: 3.27.0
       version: 3.27.0
@@ -610,6 +613,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
@@ -729,6 +735,9 @@ importers:
       ipaddr.js:
         specifier: 'catalog:'
         version: 2.5.0
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.6
       undici:
         specifier: 'catalog:'
         version: 8.14.1

@@ -31,6 +31,7 @@ catalog:
   '@azure/keyvault-keys': 4.11.0
   google-auth-library: 11.4.1
   undici: 8.14.1
+  lru-cache: 11.6.6
   ipaddr.js: 2.5.0
   openpgp: 6.3.2
   koffi: 3.3.6

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { outboundCiphers } from '@lockstep/contract/outbound-tls';
+import { createLruCache } from './lru-cache.ts';
 
 /**
  * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:
@@ -58,7 +59,7 @@ const cachedContextsMax = 64;
  * milliseconds, and any unauthenticated login can trigger an outbound connection.
  */
 export class SecureContextCache {
-  readonly #contexts = new Map<string, SecureContext>();
+  readonly #contexts = createLruCache<SecureContext>(cachedContextsMax);
 
   /**
    * Returns the TLS context for `options`. Any PEM text from a client must first be checked with x509/untrusted-key.ts.
@@ -66,10 +67,7 @@ export class SecureContextCache {
   get(options: SecureContextOptions): SecureContext {
     const key = JSON.stringify(options);
     const context = this.#contexts.get(key) ?? createSecureContext(normalizeTlsOptions(options));
-    this.#contexts.delete(key);
     this.#contexts.set(key, context);
-    const [oldest = ''] = this.#contexts.keys();
-    if (this.#contexts.size > cachedContextsMax) this.#contexts.delete(oldest);
     return context;
   }
 }

@@ -4,6 +4,7 @@ import { computeUsableLifetimeMs } from '@lockstep/client/rotation/refresh-loop'
 import { listJwtKeys } from '@lockstep/client/rotation/trust-bundle';
 import type { Secret } from '@lockstep/contract/secret';
 import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, jwtVerify } from 'jose';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import { StatusError, toStatus } from '../grpc-methods.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from './identity.ts';
 import { jwtAudienceBytesMax, jwtAudienceSetsMax, jwtBytesMax, jwtRenewalWaitMs } from './limits.ts';
@@ -27,8 +28,8 @@ interface CachedSvid {
 export class JwtSvidCache {
   readonly #mint: IdentitySource['mintJwt'];
   readonly #now: () => number;
-  /** By audiences, oldest first. */
-  readonly #cached = new Map<string, CachedSvid>();
+  /** By audiences. */
+  readonly #cached = createLruCache<CachedSvid>(jwtAudienceSetsMax);
   readonly #pending = new Map<string, Promise<Secret>>();
   #lastMint: Promise<unknown> = Promise.resolve();
 
@@ -76,10 +77,7 @@ export class JwtSvidCache {
     const expiresMs = exp * 1_000;
     const receivedAtMs = this.#now();
     const renewAtMs = receivedAtMs + computeUsableLifetimeMs(iat * 1_000, expiresMs, receivedAtMs) / 2;
-    this.#cached.delete(key);
     this.#cached.set(key, { token, spiffeId, keyId, expiresMs, receivedAtMs, renewAtMs });
-    const [oldest = ''] = this.#cached.keys();
-    if (this.#cached.size > jwtAudienceSetsMax) this.#cached.delete(oldest);
     return token;
   }
 }

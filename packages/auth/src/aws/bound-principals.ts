@@ -1,5 +1,6 @@
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { formatAccountPrefix, formatCanonicalArn } from './arn.ts';
 import type { CallerIdentity } from './caller-identity.ts';
@@ -36,10 +37,8 @@ export function isWildcardArn(arn: string): boolean {
 
 /** Returns the caller's ARN with its path, or undefined if another principal now has the caller's name. */
 async function resolveFullArn(call: Call, caller: CallerIdentity): Promise<string | undefined> {
-  const cache = getConfigScopedCache(
-    call,
-    { name: 'full-arns', configKey: clientConfigKey },
-    () => new Map<string, { readonly fullArn: string; readonly expiresMs: number }>(),
+  const cache = getConfigScopedCache(call, { name: 'full-arns', configKey: clientConfigKey }, () =>
+    createLruCache<{ readonly fullArn: string; readonly expiresMs: number }>(fullArnCacheEntriesMax),
   );
   const key = [formatCanonicalArn(caller), caller.uniqueId, call.state.version(accountRoleKey(caller.accountId))].join(
     ' ',
@@ -49,9 +48,6 @@ async function resolveFullArn(call: Call, caller: CallerIdentity): Promise<strin
   if (cached !== undefined && logTimeMs < cached.expiresMs) return cached.fullArn;
   const { fullArn, uniqueId } = await lookUpPrincipal(call, caller);
   if (uniqueId !== caller.uniqueId) return undefined;
-  cache.delete(key);
-  const [oldest] = cache.keys();
-  if (oldest !== undefined && cache.size >= fullArnCacheEntriesMax) cache.delete(oldest);
   cache.set(key, { fullArn, expiresMs: logTimeMs + fullArnCacheMs });
   return fullArn;
 }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
+import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import type { Chain } from '@lockstep/x509/path/chain-builder';
@@ -54,16 +55,16 @@ interface OcspCheck {
 export const checkOcspStatus: MainThreadTask<OcspCheck, boolean> = defineMainThreadTask('ocsp', checkStatus);
 
 async function checkStatus(call: Call, { key, role, servers, issuer, serial }: OcspCheck): Promise<boolean> {
-  const cache = call.keep('ocsp', () => new OcspCache());
-  const cached = cache.find(key, call.now + call.clockStepMs);
-  if (cached !== undefined) return cached;
+  const cache = getOcspCache(call);
+  if (call.now + call.clockStepMs < (cache.get(key) ?? -Infinity)) return true;
+  cache.delete(key);
   const request = { issuer: parseCertificate(issuer, 'issuer certificate'), serial };
   const answers = await queryResponders(call, role, { request, servers });
   if (answers.some(({ status }) => status === 'revoked')) return false;
   const hasEnoughResponses = answers.length > 0 && (!role.ocspQueryAllServers || answers.length === servers.length);
   const isGood = hasEnoughResponses && answers.every(({ status }) => status === 'good');
   const untilMs = Math.min(...answers.flatMap((answer) => [answer.nextUpdateMs ?? 0, getAgeLimitMs(role, answer)]));
-  if (isGood) cache.set(key, { untilMs, max: readConfig(call).ocspCacheSize });
+  if (isGood) cache.set(key, untilMs);
   return isGood || (role.ocspFailOpen && !answers.some(({ status }) => status === 'unknown'));
 }
 
@@ -143,20 +144,10 @@ function listResponderUrls(certificate: X509Certificate): readonly string[] {
   return [...urls].map(([, url = '']) => url).slice(0, ocspServersMax);
 }
 
-/** Per-node cache of `good` OCSP results, valid until their nextUpdate time. Other results are never cached. */
-class OcspCache {
-  readonly #untilMs = new Map<string, number>();
-
-  find(key: string, nowMs: number): true | undefined {
-    const untilMs = this.#untilMs.get(key);
-    if (untilMs !== undefined && nowMs < untilMs) return true;
-    this.#untilMs.delete(key);
-    return undefined;
-  }
-
-  set(key: string, { untilMs, max }: { readonly untilMs: number; readonly max: number }): void {
-    this.#untilMs.set(key, untilMs);
-    const [oldest] = this.#untilMs.keys();
-    if (this.#untilMs.size > (max || defaultOcspCacheSize) && oldest !== undefined) this.#untilMs.delete(oldest);
-  }
+/** Returns the node's cache of the expiry times of `good` results. A change of its configured size empties it. */
+function getOcspCache(call: Call): LruCache<number> {
+  const size = readConfig(call).ocspCacheSize || defaultOcspCacheSize;
+  const slot = call.keep('ocsp', () => ({ size, cache: createLruCache<number>(size) }));
+  if (slot.size !== size) Object.assign(slot, { size, cache: createLruCache<number>(size) });
+  return slot.cache;
 }

@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { redact } from '@lockstep/contract/redact';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { fetchEntraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.generated.ts';
@@ -30,30 +31,18 @@ export async function exchangeAuthorizationCode(
   config: JwtConfig,
   authorization: Authorization,
 ): Promise<JsonObject> {
-  return await call
-    .keep('exchanges', () => new ExchangeCache())
-    .once(`${authorization.flow.id} ${authorization.code}`, () => fetchClaims(call, config, authorization));
-}
-
-/**
- * Per-node cache of the claims obtained for recent authorization codes, keyed by the login's secret ID and the code.
- */
-class ExchangeCache {
-  readonly #claims = new Map<string, Promise<JsonObject>>();
-
-  async once(key: string, exchange: () => Promise<JsonObject>): Promise<JsonObject> {
-    const cached = this.#claims.get(key);
-    if (cached !== undefined) return await cached;
-    const promise = exchange();
-    this.#claims.set(key, promise);
-    const [oldest] = this.#claims.keys();
-    if (this.#claims.size > cachedOAuthCodeExchangesMax && oldest !== undefined) this.#claims.delete(oldest);
-    try {
-      return await promise;
-    } catch (error) {
-      this.#claims.delete(key);
-      throw error;
-    }
+  const cache = call.keep('exchanges', () => createLruCache<Promise<JsonObject>>(cachedOAuthCodeExchangesMax));
+  // The login's secret ID is part of the key, so the code alone does not give access to the claims.
+  const key = `${authorization.flow.id} ${authorization.code}`;
+  const cached = cache.peek(key);
+  if (cached !== undefined) return await cached;
+  const claims = fetchClaims(call, config, authorization);
+  cache.set(key, claims);
+  try {
+    return await claims;
+  } catch (error) {
+    cache.delete(key);
+    throw error;
   }
 }
 

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import {
   cachedOcspResponsesMax,
   concurrentExternalOcspSignaturesMax,
@@ -25,7 +26,10 @@ interface CachedResponse {
 
 /** A node's OCSP responses of one mount's external keys. It limits the signatures that anonymous clients can cause. */
 export class OcspCache {
-  readonly #responses = { stored: new Map<string, CachedResponse>(), other: new Map<string, CachedResponse>() };
+  readonly #responses = {
+    stored: createLruCache<CachedResponse>(cachedOcspResponsesMax),
+    other: createLruCache<CachedResponse>(cachedOcspResponsesMax),
+  };
   readonly #signing = new Map<string, Promise<Buffer | undefined>>();
   readonly #running = { stored: 0, other: 0 };
   #started = { stored: 0, other: 0 };
@@ -58,13 +62,9 @@ export class OcspCache {
   }
 
   async #sign({ content, kind, nowMs, sign }: OcspSigning): Promise<Buffer | undefined> {
-    const responses = this.#responses[kind];
     try {
       const der = await sign();
-      responses.delete(content);
-      const [oldest] = responses.keys();
-      if (oldest !== undefined && responses.size >= cachedOcspResponsesMax) responses.delete(oldest);
-      responses.set(content, { der, signedMs: nowMs });
+      this.#responses[kind].set(content, { der, signedMs: nowMs });
       return der;
     } catch (error) {
       // The timer that signs the CRLs reports the reason to operators.

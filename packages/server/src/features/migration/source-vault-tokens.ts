@@ -7,6 +7,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import {
   recentlyValidTokenTtlMs,
@@ -49,10 +50,10 @@ const tokenLifetimeMsMax = 32 * 86_400_000;
 
 /** Short-lived, in-memory cache of token lookups at the Vault server being migrated from. */
 export class SourceVaultTokenCache {
-  readonly #cache = new Map<string, CachedLookup>();
+  readonly #cache = createLruCache<CachedLookup>(cachedSourceVaultTokensMax);
   readonly #inFlight = new Map<string, Promise<CachedLookup>>();
   /** Time at which each token was last found valid. */
-  readonly #lastValidMs = new Map<string, number>();
+  readonly #lastValidMs = createLruCache<number>(cachedSourceVaultTokensMax);
   readonly #limiter = new ForwardingLimiter({
     known: { inFlightMax: knownTokenLookupsInFlightMax, queuedMax: queuedTokenLookupsMax },
     unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, queuedMax: unauthenticatedForwardingQueueMax },
@@ -93,7 +94,7 @@ export class SourceVaultTokenCache {
 
   /** Records that the source Vault accepted the token on a path that requires authentication. */
   markValid(presented: Secret): void {
-    this.#putBounded(this.#lastValidMs, hashToken(presented), this.#nowMs());
+    this.#lastValidMs.set(hashToken(presented), this.#nowMs());
   }
 
   /** Clears cached lookups after a revocation at the Vault server being migrated from. */
@@ -102,7 +103,7 @@ export class SourceVaultTokenCache {
   }
 
   #wasRecentlyValid(key: string): boolean {
-    return this.#nowMs() - (this.#lastValidMs.get(key) ?? Number.NEGATIVE_INFINITY) < recentlyValidTokenTtlMs;
+    return this.#nowMs() - (this.#lastValidMs.peek(key) ?? Number.NEGATIVE_INFINITY) < recentlyValidTokenTtlMs;
   }
 
   #startSharedLookup(
@@ -160,16 +161,9 @@ export class SourceVaultTokenCache {
     this.#cache.delete(key);
     // Do not cache a rejected token, because Vault may accept it from another address.
     if (found.token === undefined) return found;
-    this.#putBounded(this.#cache, key, found);
-    this.#putBounded(this.#lastValidMs, key, found.atMs);
+    this.#cache.set(key, found);
+    this.#lastValidMs.set(key, found.atMs);
     return found;
-  }
-
-  #putBounded<T>(cache: Map<string, T>, key: string, value: T): void {
-    cache.delete(key);
-    cache.set(key, value);
-    const [oldest] = cache.keys();
-    if (cache.size > cachedSourceVaultTokensMax && oldest !== undefined) cache.delete(oldest);
   }
 }
 

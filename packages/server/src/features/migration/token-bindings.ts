@@ -3,6 +3,7 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { tokenCidrCacheTtlMs, cachedSourceVaultTokensMax } from './limits.ts';
@@ -26,7 +27,7 @@ interface TokenBinding {
  * Avoids `lookup-self` if possible, because that call counts against the token's use limit.
  */
 export class TokenCidrEnforcer {
-  readonly #cache = new Map<string, TokenBinding>();
+  readonly #cache = createLruCache<TokenBinding>(cachedSourceVaultTokensMax);
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
@@ -56,7 +57,6 @@ export class TokenCidrEnforcer {
         policies: parsePolicyNames(data),
         expiresMs: this.#nowMs() + tokenCidrCacheTtlMs,
       };
-      if (this.#cache.size >= cachedSourceVaultTokensMax) this.#cache.clear();
       this.#cache.set(key, binding);
     }
     if (binding.cidrs.length > 0 && !isAddressInCidrs(binding.cidrs, remoteAddress))
