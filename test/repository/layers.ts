@@ -23,7 +23,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   ],
 
   // Consensus is independent of secrets management.
-  core: ['contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
+  core: ['contract/backoff', 'contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
@@ -128,6 +128,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     'client',
     'contract/access-reports',
+    'contract/backoff',
     'contract/containment-reports',
     'contract/generate-alphanumeric',
     'contract/cpu-time.fixture',

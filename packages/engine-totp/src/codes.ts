@@ -1,3 +1,4 @@
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -63,7 +64,7 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
 }
 
 function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
-  const lockoutMs = Math.min(initialLockoutMs * 2 ** (count - failedAttemptsBeforeLockout), lockoutMsMax);
+  const lockoutMs = computeBackoffMs(count - failedAttemptsBeforeLockout, initialLockoutMs, lockoutMsMax);
   return [
     {
       type: 'codeRejected',

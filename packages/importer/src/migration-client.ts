@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { buildRequestTarget } from '@lockstep/client/http-client';
 import { sendHttpRequest, type HttpRequestResult, type HttpNodeConnectionPool } from '@lockstep/client/http-exchange';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { parseExactJson } from '@lockstep/contract/json';
 import { ImportError } from './import-error.ts';
 import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
@@ -79,7 +80,7 @@ async function sendWithRetries(
         'Run the same command again to resume when the server is reachable.',
       );
     }
-    await setTimeout(importRetryInitialBackoffMs * 2 ** (attempt - 1));
+    await setTimeout(computeBackoffMs(attempt - 1, importRetryInitialBackoffMs));
   }
 }
 

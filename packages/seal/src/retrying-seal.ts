@@ -1,3 +1,4 @@
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { type AutoSeal, SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { autoSealRetryBackoffMs, autoSealCallAttemptsMax, autoSealCallTimeoutMs } from './limits.ts';
@@ -44,7 +45,7 @@ export function createRetryingSeal(seal: AutoSeal, options: SealRetryOptions): A
         report(error.fault);
         if (!transientFaults.has(error.fault) || tries >= autoSealCallAttemptsMax || signal.aborted) throw error;
       }
-      await options.pause(autoSealRetryBackoffMs * 2 ** (tries - 1) * (0.5 + options.jitter() / 2), signal);
+      await options.pause(computeBackoffMs(tries - 1, autoSealRetryBackoffMs) * (0.5 + options.jitter() / 2), signal);
     }
   };
   return {

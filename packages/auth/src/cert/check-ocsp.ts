@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
@@ -132,7 +133,7 @@ async function postWithRetries(
         if (error instanceof LockstepError && error.code === 'unavailable') return undefined;
         throw error;
       });
-    const delayMs = ocspRetryDelayMs * 2 ** retries;
+    const delayMs = computeBackoffMs(retries, ocspRetryDelayMs);
     const isLast = retries >= retriesMax || performance.now() + delayMs >= deadlineMs || call.signal.aborted;
     if (isLast || (response !== undefined && response.status < 500)) return response;
     await sleep(delayMs);

@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
@@ -55,8 +56,8 @@ async function deleteNamespace(
 /** Prints each change of the deletion's progress. Throws if it has stalled on leases that cannot be revoked now. */
 async function waitForDeletion(parent: ApiClient, entry: string, print: (text: string) => void): Promise<void> {
   let printed = '';
-  for (let delayMs = pollMsInitial; ; delayMs = Math.min(2 * delayMs, pollMsMax)) {
-    await setTimeout(delayMs);
+  for (let polls = 0; ; polls++) {
+    await setTimeout(computeBackoffMs(polls, pollMsInitial, pollMsMax));
     const namespace = await readIfExists(parent, entry);
     // A namespace that is not tainted was created again under the same name.
     if (namespace?.['tainted'] !== true) return;

@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { ContainmentStatus, ContainRequest } from '@lockstep/contract/containment-reports';
 import { tableRowsDefault } from '../access/read-report.ts';
 import { resolveLimit } from '../access/report-command.ts';
@@ -92,12 +93,8 @@ async function followContainment(
 /** Prints the progress, and outlasts a change of leader. Returns false if there is no progress within the client's timeout. */
 async function waitForRevocations({ api, terminal, settings }: CommandSession, id: string): Promise<boolean> {
   let [printed, progressMs] = ['', performance.now()];
-  for (
-    let delayMs = pollMsInitial;
-    performance.now() - progressMs < settings.timeoutMs;
-    delayMs = Math.min(2 * delayMs, pollMsMax)
-  ) {
-    await setTimeout(delayMs);
+  for (let polls = 0; performance.now() - progressMs < settings.timeoutMs; polls++) {
+    await setTimeout(computeBackoffMs(polls, pollMsInitial, pollMsMax));
     const status = await readStatus(api, id, 1).catch((error: unknown) => {
       if (error instanceof CliError && isTransient(error)) return undefined;
       throw error;

@@ -1,4 +1,5 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { NodeId } from '@lockstep/contract/ids';
 import { fetchEpochProof } from './epoch-proof.ts';
 import { requireMessagesMatchConnection } from './pack-frames.ts';
@@ -143,7 +144,7 @@ export class ReceivingStream {
   }
 
   #nextBackoffMs(): number {
-    const backoffMs = Math.min(reconnectDelayMsMax, reconnectDelayMsMin * 2 ** Math.min(this.#attempts, 20));
+    const backoffMs = computeBackoffMs(this.#attempts, reconnectDelayMsMin, reconnectDelayMsMax);
     this.#attempts++;
     return backoffMs - this.#options.random(Math.floor(backoffMs / 2));
   }

@@ -2,6 +2,7 @@
 // survives a node failure.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { getAcmeConfig } from './acme-config.ts';
 import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
@@ -58,7 +59,7 @@ export async function validateChallenge(call: Call, key: string): Promise<Decisi
     errorType: problem?.type ?? '',
     errorDetail: problem?.detail ?? '',
   };
-  const tryAtMs = isFinal ? 0 : call.now + challengeRetryDelayMs * 2 ** before.attempts;
+  const tryAtMs = isFinal ? 0 : call.now + computeBackoffMs(before.attempts, challengeRetryDelayMs);
   return { facts: [{ type: 'acmeAuthorizationChanged', id, authorization: after, nextAttemptMs: tryAtMs }], reply: {} };
 }
 

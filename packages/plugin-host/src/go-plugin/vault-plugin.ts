@@ -1,3 +1,4 @@
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
@@ -106,7 +107,7 @@ export class VaultPlugin {
   }
 
   #recordCrash(): void {
-    const pauseMs = Math.min(pluginRestartDelayMs * 2 ** this.#crashCount, pluginRestartDelayMsMax);
+    const pauseMs = computeBackoffMs(this.#crashCount, pluginRestartDelayMs, pluginRestartDelayMsMax);
     this.#crashCount += 1;
     this.#backoffUntilMs = performance.now() + pauseMs;
   }

@@ -1,3 +1,4 @@
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import type { MfaPasscodes } from '@lockstep/contract/login-mfa';
 import { lockoutMsMax } from '@lockstep/otp/limits';
 import { findTimeStep, getValidFromMs } from '@lockstep/otp/totp';
@@ -84,7 +85,7 @@ function deny(failure: string): MfaVerdict {
 function buildRejection(secret: MfaSecret, attemptsMax: number, nowMs: number): IdentityFact {
   const { entityId, methodId, periodSeconds } = secret;
   const failureCount = secret.failureCount + 1;
-  const lockoutMs = Math.min(periodSeconds * 1_000 * 2 ** (failureCount - attemptsMax), lockoutMsMax);
+  const lockoutMs = computeBackoffMs(failureCount - attemptsMax, periodSeconds * 1_000, lockoutMsMax);
   const lockedUntilMs = failureCount < attemptsMax ? 0 : nowMs + lockoutMs;
   return { type: 'mfaCodeRejected', entityId, methodId, failureCount, lockedUntilMs };
 }

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
@@ -309,7 +310,7 @@ export class MountSupervisor {
     const count = this.#failure?.revision === revision ? this.#failure.count + 1 : 1;
     // An instance that has run restarts at once after its first crash.
     const delayMs =
-      hasRun && count === 1 ? 0 : Math.min(pluginRestartDelayMsMax, pluginRestartDelayMs * 2 ** (count - 1));
+      hasRun && count === 1 ? 0 : computeBackoffMs(count - 1, pluginRestartDelayMs, pluginRestartDelayMsMax);
     this.#failure = {
       revision,
       message,

@@ -1,4 +1,5 @@
 // The facts that complete and reschedule jobs.
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { LockstepError } from '@lockstep/contract/errors';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { jobRetryStorageKey, type ScheduledJobId } from '@lockstep/storage/schedule-index';
@@ -48,7 +49,7 @@ export function addFailure(before: JobDeferred, error: unknown, nowMs: number): 
   const cause = error instanceof LockstepError ? error.message : 'internal error: see the log';
   return {
     ...before,
-    atMs: nowMs + Math.min(jobRetryMsMax, 1_000 * 2 ** before.attempts),
+    atMs: nowMs + computeBackoffMs(before.attempts, 1_000, jobRetryMsMax),
     attempts: before.attempts + 1,
     cause: cause.slice(0, jobErrorLengthMax),
   };

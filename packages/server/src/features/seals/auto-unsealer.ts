@@ -1,3 +1,4 @@
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { autoUnsealRetryMsMin, autoUnsealRetryMsMax, unsealTimeoutMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
@@ -13,7 +14,7 @@ export class AutoUnsealer {
   readonly #closing = new AbortController();
   #inFlight: Promise<void> | undefined;
   #stopTimer: (() => void) | undefined;
-  #backoffMs = autoUnsealRetryMsMin;
+  #retries = 0;
 
   constructor(options: {
     readonly sealController: Pick<SealController, 'canAutoUnseal' | 'sealMismatch' | 'autoUnseal'>;
@@ -48,15 +49,15 @@ export class AutoUnsealer {
       await this.#sealController.autoUnseal(
         AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTimeoutMs)]),
       );
-      this.#backoffMs = autoUnsealRetryMsMin;
+      this.#retries = 0;
       // A new seal configuration may have sealed the node again during the attempt.
       if (this.#sealController.canAutoUnseal) this.#scheduleRetry(0);
     } catch (error) {
       // An operator may have unsealed the node with key shares in the meantime.
       if (this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
-      this.#log.error('unseal-failed', { ...toErrorLogFields(error), retry_in_ms: this.#backoffMs });
-      this.#scheduleRetry(this.#backoffMs);
-      this.#backoffMs = Math.min(2 * this.#backoffMs, autoUnsealRetryMsMax);
+      const delayMs = computeBackoffMs(this.#retries++, autoUnsealRetryMsMin, autoUnsealRetryMsMax);
+      this.#log.error('unseal-failed', { ...toErrorLogFields(error), retry_in_ms: delayMs });
+      this.#scheduleRetry(delayMs);
     }
   }
 

@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
@@ -48,7 +49,7 @@ export async function joinCluster(
     apiAddress: config.advertised.api,
     grpcAddress: config.advertised.grpc,
   };
-  for (let waitMs = joinRetryDelayMsMin; ; waitMs = Math.min(joinRetryDelayMsMax, 2 * waitMs)) {
+  for (let retries = 0; ; retries++) {
     for (const address of token.addresses) {
       try {
         const admission = await requestAdmission(address, token, joinClaim);
@@ -66,7 +67,7 @@ export async function joinCluster(
         'unavailable',
         'the join token expired before any member could be reached: create a new one',
       );
-    await pause(waitMs);
+    await pause(computeBackoffMs(retries, joinRetryDelayMsMin, joinRetryDelayMsMax));
     options.signal.throwIfAborted();
   }
 }

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
@@ -135,7 +136,7 @@ async function attemptDelivery(round: Round, event: PublishedEvent, progress: Pr
   const nowMs = round.nowMs();
   const done = { ...progress, count: progress.count + 1, attempts: 0 };
   if (error === undefined) return { ...done, delivered: progress.delivered + 1, deliveredMs: nowMs, retryAtMs: 0 };
-  const waitMs = Math.min(webhookRetryDelayMsMax, webhookRetryDelayMsMin * 2 ** progress.attempts);
+  const waitMs = computeBackoffMs(progress.attempts, webhookRetryDelayMsMin, webhookRetryDelayMsMax);
   const failure = { error, failedMs: nowMs, retryAtMs: nowMs + waitMs };
   const attempts = progress.attempts + 1;
   if (attempts < webhook.attemptsMax) return { ...progress, ...failure, attempts };
