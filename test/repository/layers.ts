@@ -29,7 +29,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   x509: ['contract', 'net/ip-address'],
 
   // Access to an HSM.
-  pkcs11: ['contract', 'net/concurrency-limiter'],
+  pkcs11: ['contract', 'net/concurrency-limiter', 'net/ipc-process'],
 
   // One-time passwords.
   otp: [],

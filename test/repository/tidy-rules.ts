@@ -148,7 +148,7 @@ export const tidyRules: readonly TidyRule[] = [
       "a tenant must not reach the node's network, files or identity: use call.network, call.fetch and call.environment",
     in: 'code',
     pattern:
-      /(from |import\()'(node:(fs|dns|dgram|https?|http2|child_process|os)(\/promises)?|undici|@(aws-sdk|azure|google-cloud)\/.*|@lockstep\/net\/http-client)'|import \{[^}]*(?<!type )\b(connect|createConnection|Socket)\b[^}]*\} from 'node:(net|tls)'|(?<![.#\w]|async )fetch\(|\bconnectSocket\(/g,
+      /(from |import\()'(node:(fs|dns|dgram|https?|http2|child_process|os)(\/promises)?|undici|@(aws-sdk|azure|google-cloud)\/.*|@lockstep\/net\/(http-client|ipc-process))'|import \{[^}]*(?<!type )\b(connect|createConnection|Socket)\b[^}]*\} from 'node:(net|tls)'|(?<![.#\w]|async )fetch\(|\bconnectSocket\(/g,
     where: (path) => /^packages\/(auth|aws-api|policy|engine-\w+)\//.test(path) && !isTestFile(path),
   }),
   {

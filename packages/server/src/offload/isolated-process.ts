@@ -1,21 +1,14 @@
-import { type ChildProcess, fork } from 'node:child_process';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
+import { type IpcFailure, IpcProcess } from '@lockstep/net/ipc-process';
 import {
   isolatedProcessHeapMebibytesMax,
   isolatedProcessMebibytesMax,
   isolatedProcessTimeoutMs,
   workerTaskQueueMax,
 } from '../limits.ts';
-import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError } from './client-disconnected.ts';
-import type { OffloadTask, IsolatedProcessResult } from './run-offloaded-function.ts';
-
-interface Job {
-  readonly work: OffloadTask;
-  readonly signal: AbortSignal;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: Error) => void;
-}
+import type { OffloadedFunctionCall, OffloadTask, IsolatedProcessResult } from './run-offloaded-function.ts';
 
 /**
  * Maximum memory that the child process may hold after a job. Above this, the process is replaced, so that the next job
@@ -31,116 +24,58 @@ const retainedBytesMax = 0.75 * isolatedProcessMebibytesMax * 2 ** 20;
  * `resourceLimits`.
  */
 export class IsolatedProcess {
-  readonly #queue = new RoundRobinQueue<Job>();
-  readonly #timeoutMs: number;
-  #child: ChildProcess | undefined;
-  #running: { readonly job: Job; readonly timer: NodeJS.Timeout } | undefined;
+  readonly #limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax: workerTaskQueueMax }, (reason) =>
+    reason === 'aborted'
+      ? createClientDisconnectedError()
+      : new LockstepError('rate-limited', 'too many programs are waiting; try again shortly'),
+  );
+  readonly #process: IpcProcess<OffloadedFunctionCall, IsolatedProcessResult>;
   #isClosed = false;
 
   constructor(timeoutMs: number = isolatedProcessTimeoutMs) {
-    this.#timeoutMs = timeoutMs;
+    this.#process = new IpcProcess({
+      main: new URL('./isolated-main.ts', import.meta.url),
+      args: [String(isolatedProcessMebibytesMax * 2 ** 20)],
+      execArgv: [`--max-old-space-size=${isolatedProcessHeapMebibytesMax}`, '--max-semi-space-size=4'],
+      env: {},
+      timeoutMs,
+    });
   }
 
   get waitingCount(): number {
-    return this.#queue.size;
+    return this.#limiter.queuedCount;
   }
 
   /** @throws {LockstepError} `invalid-input` if the job exceeds a limit, `rate-limited` if the queue is full. */
   run<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
-    return new Promise<R>((resolve, reject) => {
-      this.#queue.add(client, { work, signal, resolve: resolve as (result: unknown) => void, reject });
-      if (this.#queue.size > workerTaskQueueMax)
-        this.#queue
-          .evict()
-          ?.reject(new LockstepError('rate-limited', 'too many programs are waiting; try again shortly'));
-      this.#next();
-    });
+    return this.#limiter.run(() => this.#send(work, signal), { key: client, signal }) as Promise<R>;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#fail(stoppingError());
+    this.#process.stop();
   }
 
-  #next(): void {
-    while (this.#running === undefined) {
-      const job = this.#queue.next();
-      if (job === undefined) return;
-      if (this.#isClosed) job.reject(stoppingError());
-      else if (job.signal.aborted) job.reject(createClientDisconnectedError());
-      else this.#send(job);
-    }
+  async #send({ module, exportName, argument }: OffloadTask, signal: AbortSignal): Promise<unknown> {
+    if (this.#isClosed) throw stoppingError();
+    if (signal.aborted) throw createClientDisconnectedError();
+    const outcome = await this.#process.send({ module: module.href, exportName, argument });
+    if (outcome.kind !== 'response') throw toJobError(outcome);
+    const { response } = outcome;
+    if (response.residentBytes > retainedBytesMax) this.#process.stop();
+    if ('error' in response) throw new Error(response.error);
+    return response.result;
   }
+}
 
-  #send(job: Job): void {
-    const { module, exportName, argument } = job.work;
-    try {
-      this.#child ??= this.#start();
-      this.#child.send({ module: module.href, exportName, argument });
-      this.#running = { job, timer: setTimeout(() => this.#fail(limitError('time limit')), this.#timeoutMs) };
-    } catch (cause) {
-      this.#kill();
-      job.reject(unavailableError(cause));
-    }
-  }
-
-  #start(): ChildProcess {
-    const child = fork(
-      new URL('./isolated-main.ts', import.meta.url),
-      [String(isolatedProcessMebibytesMax * 2 ** 20)],
-      {
-        // SIGUSR1 would open a debugger, through which any local user could run code as the node's user.
-        execArgv: [
-          `--max-old-space-size=${isolatedProcessHeapMebibytesMax}`,
-          '--max-semi-space-size=4',
-          '--disable-sigusr1',
-        ],
-        env: {},
-        stdio: 'ignore',
-        serialization: 'advanced',
-      },
-    );
-    child.on('message', (response: IsolatedProcessResult) => {
-      if (this.#child !== child) return;
-      if (response.residentBytes > retainedBytesMax) this.#kill();
-      const job = this.#takeRunning();
-      if ('error' in response) job?.reject(new Error(response.error));
-      else job?.resolve(response.result);
-      this.#next();
-    });
-    child.on('error', (cause) => {
-      if (this.#child === child) this.#fail(unavailableError(cause));
-    });
-    child.on('exit', (code, signal) => {
-      if (this.#child !== child) return;
-      // Treat termination by a signal as exceeding the memory limit. SIGTERM and SIGINT are exceptions, because they
-      // come from a process supervisor.
-      const isOverLimit = signal !== null && signal !== 'SIGTERM' && signal !== 'SIGINT';
-      this.#fail(
-        isOverLimit ? limitError('memory limit') : unavailableError(new Error(`exited with ${signal ?? code}`)),
-      );
-    });
-    return child;
-  }
-
-  #fail(error: Error): void {
-    this.#kill();
-    this.#takeRunning()?.reject(error);
-    this.#next();
-  }
-
-  #kill(): void {
-    // A process that failed to spawn has no id.
-    if (this.#child?.pid !== undefined) this.#child.kill('SIGKILL');
-    this.#child = undefined;
-  }
-
-  #takeRunning(): Job | undefined {
-    const running = this.#running;
-    this.#running = undefined;
-    clearTimeout(running?.timer);
-    return running?.job;
-  }
+function toJobError(failure: IpcFailure): Error {
+  if (failure.kind === 'error') return unavailableError(failure.cause);
+  if (failure.kind !== 'exit') return failure.kind === 'timeout' ? limitError('time limit') : stoppingError();
+  const { code, signal } = failure;
+  // Treat termination by a signal as exceeding the memory limit. SIGTERM and SIGINT are exceptions, because they come
+  // from a process supervisor.
+  const isOverLimit = signal !== null && signal !== 'SIGTERM' && signal !== 'SIGINT';
+  return isOverLimit ? limitError('memory limit') : unavailableError(new Error(`exited with ${signal ?? code}`));
 }
 
 const limitError = (limit: string): Error => new LockstepError('invalid-input', `the program exceeded its ${limit}`);
