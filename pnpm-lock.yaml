@@ -403,6 +403,9 @@ importers:
       '@lockstep/audit':
         specifier: workspace:*
         version: link:../audit
+      '@lockstep/aws-api':
+        specifier: workspace:*
+        version: link:../aws-api
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
@@ -784,6 +787,9 @@ importers:
 
   packages/seal:
     dependencies:
+      '@lockstep/aws-api':
+        specifier: workspace:*
+        version: link:../aws-api
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract

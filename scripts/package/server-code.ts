@@ -3,6 +3,7 @@ const clientCode: readonly RegExp[] = [
   /^(agent|audit|cli|client|contract|importer|net|policy|service|spiffe|x509|yaml)\//,
   // The `snapshot` commands store and read snapshot files. `debug` also needs the tar encoder.
   /^server\/src\/disk\/limits\.ts$/,
+  /^aws-api\/src\/(client-config|limits)\.ts$/,
   /^storage\/src\/(snapshot-archive\/|(limits|snapshot-file|state-records|tar)\.ts$)/,
   /^core\/src\/raft\/(bytes|member-list-codec)\.ts$/,
   // `snapshot restore -verify` decrypts a file with key shares. The auto-unseal seals are in folders of their own.

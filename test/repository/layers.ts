@@ -34,7 +34,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // One-time passwords.
   otp: [],
 
-  // The AWS SDK's clients, for the AWS login and the AWS engine.
+  // The configuration and clients of the AWS SDK.
   'aws-api': ['contract'],
 
   // The names of generated accounts.
@@ -49,7 +49,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos'],
   auth: ['aws-api', 'contract', 'net', 'otp', 'protos', 'spiffe', 'x509'],
-  seal: ['contract', 'net', 'pkcs11', 'protos', 'x509/untrusted-key'],
+  seal: ['aws-api/client-config', 'contract', 'net', 'pkcs11', 'protos', 'x509/untrusted-key'],
   audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   // An engine needs a row of its own only if it imports more than this.
   ...Object.fromEntries(engines.map((engine) => [engine, ['contract', 'protos']])),
@@ -126,6 +126,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   cli: [
     'agent',
     'audit',
+    'aws-api/client-config',
     'client',
     'contract/access-reports',
     'contract/backoff',

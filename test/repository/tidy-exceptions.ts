@@ -78,6 +78,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'engine-isolation',
+    path: 'packages/aws-api/src/client-config.ts',
+    because: 'imports only types, and creates no client',
+  },
+  {
+    rule: 'engine-isolation',
     path: 'packages/aws-api/src/sdk.ts',
     because: "the SDK sends through call.fetch, and uses the node's credentials only with the node's environment",
   },

@@ -7,7 +7,8 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
-import { apiResponseBytesMax, awsRequestTimeoutMs, defaultAttemptsMax, entityReferencesMax } from './limits.ts';
+import { apiResponseBytesMax, awsRequestTimeoutMs, defaultAttemptsMax } from './limits.ts';
+import { buildClientConfig, replaceExpensiveXml } from './client-config.ts';
 
 export type IamClient = IAM;
 export type KmsClient = KMS;
@@ -68,7 +69,7 @@ type SdkConfig = Pick<
 > & { readonly endpoint?: string };
 
 function buildSdkConfig(call: SdkCall, settings: ClientSettings): SdkConfig {
-  const { credentials, configPath, endpoint } = settings;
+  const { credentials, configPath, region, endpoint } = settings;
   const usesNodeCredentials = credentials.accessKeyId === '' && credentials.secretAccessKey === '';
   if (usesNodeCredentials) requireNodeEnvironment(call, `set access_key and secret_key in ${configPath}`);
   if (!usesNodeCredentials && Object.values(credentials).includes(''))
@@ -77,15 +78,12 @@ function buildSdkConfig(call: SdkCall, settings: ClientSettings): SdkConfig {
       `${configPath} must have both access_key and secret_key, or neither`,
     );
   return {
-    region: settings.region,
+    ...buildClientConfig({ region, endpoint: endpoint || undefined, ...(usesNodeCredentials ? {} : credentials) }),
     maxAttempts: settings.attemptsMax || defaultAttemptsMax,
     // Prevent the node's environment from selecting an endpoint or a query of the instance metadata.
     defaultsMode: 'standard',
     ignoreConfiguredEndpointUrls: true,
     requestHandler: { handle: (request: SdkRequest) => sendSdkRequest(call, request) },
-    ...(endpoint === '' ? {} : { endpoint }),
-    // The SDK modifies the object.
-    ...(usesNodeCredentials ? {} : { credentials: { ...credentials } }),
   };
 }
 
@@ -110,11 +108,6 @@ async function sendSdkRequest(call: SdkCall, request: SdkRequest): Promise<{ rea
     timeoutMs: awsRequestTimeoutMs,
     responseBytesMax: apiResponseBytesMax,
   });
-  const received = Buffer.from(await response.arrayBuffer());
-  // AWS sends no document type declaration. For each one, the SDK's parser converts the whole response to lower case,
-  // which can block the event loop for a minute. The substitute fails to parse, and the status still decides on a retry.
-  const text = received.toString('latin1');
-  const isExpensive = /<!doctype/i.test(text) || text.split('&').length - 1 > entityReferencesMax;
-  const bytes = new Uint8Array(isExpensive ? Buffer.from('malformed') : received);
+  const bytes = replaceExpensiveXml(Buffer.from(await response.arrayBuffer()));
   return { response: { statusCode: response.status, headers: Object.fromEntries(response.headers), body: bytes } };
 }

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { createEnvelopeSeal } from '../envelope-seal.ts';
 import { type AwsKmsSettings, createAwsKmsService } from './aws-kms.ts';
 import { findMotoServerCommand, type MotoServer, startMoto } from './moto.fixture.ts';
+import { kmsResponseBytesMax } from '../limits.ts';
 
 const { signal } = new AbortController();
 const location = Buffer.from('cluster and set');
@@ -97,6 +98,15 @@ describe('AWS error classification', () => {
     const error: unknown = await seal.wrap(rootKey, location, signal).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ name: 'SealError', fault: kind });
     expect(String(Object(error).stack)).not.toContain('canary');
+  });
+
+  test.each([200, 400])('refuses an oversized response with status %i', async (status) => {
+    const body = JSON.stringify({ CiphertextBlob: 'AAAA', KeyId: 'a', padding: 'x'.repeat(kmsResponseBytesMax) });
+    const seal = await createSeal({ endpoint: await startStubServer(status, body) });
+    await expect(seal.wrap(rootKey, location, signal)).rejects.toMatchObject({
+      fault: 'unreachable',
+      message: expect.stringContaining(`more than ${kmsResponseBytesMax} bytes`),
+    });
   });
 
   test('reports an unreachable service as down without leaking secrets', async () => {

@@ -1,9 +1,11 @@
-import type { KMSClientConfig, KMSServiceException } from '@aws-sdk/client-kms';
+import type { KMSServiceException } from '@aws-sdk/client-kms';
+import { buildClientConfig, limitResponses } from '@lockstep/aws-api/client-config';
 import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyManagementService } from '../envelope-seal.ts';
 import { classifyHttpStatus, createKmsError } from '../kms-error.ts';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
+import { kmsResponseBytesMax } from '../limits.ts';
 
 export const awsKmsKind = 'awskms';
 
@@ -34,8 +36,11 @@ export async function createAwsKmsService(settings: AwsKmsSettings): Promise<Key
     DecryptCommand,
     KMSServiceException: ServiceException,
   } = await loadOptionalPackage('@aws-sdk/client-kms', () => import('@aws-sdk/client-kms'));
-  const { name, kmsKeyId } = settings;
-  const client = new KMSClient(buildClientConfig(settings));
+  const { name, kmsKeyId, region, endpoint, accessKey: accessKeyId, secretKey, sessionToken } = settings;
+  const secrets = { secretAccessKey: secretKey?.revealText(), sessionToken: sessionToken?.revealText() };
+  // Disable the SDK's retries, because the caller retries with its own backoff.
+  const client = new KMSClient({ ...buildClientConfig({ region, endpoint, accessKeyId, ...secrets }), maxAttempts: 1 });
+  limitResponses(client, kmsResponseBytesMax);
   const toSealError = (error: unknown): SealError => {
     const kind = error instanceof ServiceException ? classifyServiceError(error) : classifyClientError(error);
     return createKmsError(kind, { name, error });
@@ -74,20 +79,6 @@ export async function createAwsKmsService(settings: AwsKmsSettings): Promise<Key
       plain.fill(0);
       return key;
     },
-  };
-}
-
-function buildClientConfig(settings: AwsKmsSettings): KMSClientConfig {
-  const { region, endpoint, accessKey, secretKey, sessionToken } = settings;
-  const session = sessionToken === undefined ? {} : { sessionToken: sessionToken.revealText() };
-  return {
-    region,
-    // Disable the SDK's retries, because the caller retries with its own backoff.
-    maxAttempts: 1,
-    ...(endpoint === undefined ? {} : { endpoint }),
-    ...(accessKey === undefined || secretKey === undefined
-      ? {}
-      : { credentials: { accessKeyId: accessKey, secretAccessKey: secretKey.revealText(), ...session } }),
   };
 }
 

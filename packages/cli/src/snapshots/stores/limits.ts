@@ -28,3 +28,5 @@ export const abandonedUploadAgeMs: number = 24 * 60 * 60_000;
 export const s3ConnectTimeoutMs = 10_000;
 /** Timeout for an idle S3 connection. */
 export const s3IdleTimeoutMs = 120_000;
+/** Maximum size of an S3 response other than an object. A page of a listing has 1,000 keys of up to 1 KiB. */
+export const s3ResponseBytesMax: number = 4 * MiB;

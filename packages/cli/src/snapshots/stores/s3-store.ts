@@ -1,9 +1,17 @@
 import { createHash } from 'node:crypto';
 import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3';
+import { buildClientConfig, limitResponses } from '@lockstep/aws-api/client-config';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { loadOptionalPackage } from '@lockstep/contract/optional-package';
-import { backupFilesMax, s3ConnectTimeoutMs, s3IdleTimeoutMs, uploadPartBytes, uploadPartsMax } from './limits.ts';
+import {
+  backupFilesMax,
+  s3ConnectTimeoutMs,
+  s3IdleTimeoutMs,
+  uploadPartBytes,
+  uploadPartsMax,
+  s3ResponseBytesMax,
+} from './limits.ts';
 import { isBackupFileName } from './backup-file-name.ts';
 import type { BackupFile, BackupStore } from './backup-store.ts';
 import type { ChunkSink } from '@lockstep/storage/snapshot-archive/write-new-file';
@@ -40,6 +48,7 @@ export async function createS3BackupStore(
   const keyPrefix = prefix === '' ? '' : `${prefix}/`;
   const location = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
   const store: Bucket = { s3, client: new s3.S3Client(clientConfig(options)), bucket, keyPrefix, location };
+  limitResponses(store.client, s3ResponseBytesMax);
   return {
     location,
     list: async () => await list(store),
@@ -69,21 +78,16 @@ export async function createS3BackupStore(
 }
 
 function clientConfig({ region, endpoint, pathStyle, accessKey }: S3Options): S3ClientConfig {
-  // Non-AWS servers have no regions, but request signing needs a region name.
-  const signingRegion = region ?? (endpoint === undefined ? undefined : 'us-east-1');
   return {
-    ...(signingRegion === undefined ? {} : { region: signingRegion }),
-    ...(endpoint === undefined ? {} : { endpoint }),
+    ...buildClientConfig({
+      // Non-AWS servers have no regions, but request signing needs a region name.
+      region: region ?? (endpoint === undefined ? undefined : 'us-east-1'),
+      endpoint,
+      accessKeyId: accessKey?.id,
+      secretAccessKey: accessKey?.secret.revealText(),
+      sessionToken: accessKey?.session?.revealText(),
+    }),
     ...(pathStyle === undefined ? {} : { forcePathStyle: pathStyle }),
-    ...(accessKey === undefined
-      ? {}
-      : {
-          credentials: {
-            accessKeyId: accessKey.id,
-            secretAccessKey: accessKey.secret.revealText(),
-            ...(accessKey.session === undefined ? {} : { sessionToken: accessKey.session.revealText() }),
-          },
-        }),
     // Non-AWS servers do not support the SDK's newer checksums. Each part carries an MD5, which all servers verify.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
