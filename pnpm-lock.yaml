@@ -114,6 +114,9 @@ catalogs:
     liquidjs:
       specifier: 10.31.1
       version: 10.31.1
+    lru-cache:
+      specifier: 11.6.6
+      version: 11.6.6
     mysql2:
       specifier: 3.27.0
       version: 3.27.0
@@ -400,6 +403,9 @@ importers:
       '@lockstep/audit':
         specifier: workspace:*
         version: link:../audit
+      '@lockstep/aws-api':
+        specifier: workspace:*
+        version: link:../aws-api
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
@@ -610,6 +616,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
@@ -729,6 +738,9 @@ importers:
       ipaddr.js:
         specifier: 'catalog:'
         version: 2.5.0
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.6
       undici:
         specifier: 'catalog:'
         version: 8.14.1
@@ -744,6 +756,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
     optionalDependencies:
       koffi:
         specifier: 'catalog:'
@@ -757,6 +772,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
@@ -769,6 +787,9 @@ importers:
 
   packages/seal:
     dependencies:
+      '@lockstep/aws-api':
+        specifier: workspace:*
+        version: link:../aws-api
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract

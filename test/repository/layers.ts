@@ -23,18 +23,18 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   ],
 
   // Consensus is independent of secrets management.
-  core: ['contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
+  core: ['contract/backoff', 'contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
 
   // Access to an HSM.
-  pkcs11: ['contract'],
+  pkcs11: ['contract', 'net/concurrency-limiter', 'net/ipc-process'],
 
   // One-time passwords.
   otp: [],
 
-  // The AWS SDK's clients, for the AWS login and the AWS engine.
+  // The configuration and clients of the AWS SDK.
   'aws-api': ['contract'],
 
   // The names of generated accounts.
@@ -49,11 +49,11 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos'],
   auth: ['aws-api', 'contract', 'net', 'otp', 'protos', 'spiffe', 'x509'],
-  seal: ['contract', 'net', 'pkcs11', 'protos', 'x509/untrusted-key'],
+  seal: ['aws-api/client-config', 'contract', 'net', 'pkcs11', 'protos', 'x509/untrusted-key'],
   audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   // An engine needs a row of its own only if it imports more than this.
   ...Object.fromEntries(engines.map((engine) => [engine, ['contract', 'protos']])),
-  'engine-pki': ['contract', 'protos', 'x509'],
+  'engine-pki': ['contract', 'net/lru-cache', 'protos', 'x509'],
   'engine-transit': ['contract', 'protos', 'x509'],
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
   'engine-spiffe': ['contract', 'protos', 'spiffe', 'x509'],
@@ -63,7 +63,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'plugin-host'],
   // The processes and wire protocol of Vault's plugins.
-  'plugin-host': ['contract', 'x509'],
+  'plugin-host': ['contract', 'net/concurrency-limiter', 'x509'],
 
   // The web console uses only the HTTP API.
   console: ['contract/access-reports', 'contract/containment-reports', 'contract/service-reports'],
@@ -107,7 +107,9 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/secret-fields',
     'contract/service-reports',
     'contract/wire',
+    'net/concurrency-limiter',
     'net/list-verb',
+    'net/lru-cache',
     'service',
     'x509/der',
     'x509/general-names',
@@ -124,8 +126,10 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   cli: [
     'agent',
     'audit',
+    'aws-api/client-config',
     'client',
     'contract/access-reports',
+    'contract/backoff',
     'contract/containment-reports',
     'contract/generate-alphanumeric',
     'contract/cpu-time.fixture',
