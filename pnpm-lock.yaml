@@ -270,15 +270,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../packages/contract
-      '@lockstep/core':
-        specifier: workspace:*
-        version: link:../packages/core
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:../packages/dev-cluster
-      '@lockstep/server':
-        specifier: workspace:*
-        version: link:../packages/server
       '@lockstep/test':
         specifier: workspace:*
         version: link:../test

@@ -2,20 +2,9 @@ import { expect, test } from 'vitest';
 import { benchmarks } from './benches.ts';
 import { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 
-const refused: readonly (readonly [values: { readonly [name: string]: string }, message: string])[] = [
-  [{ nodes: '0' }, '--nodes must be a whole number from 1 to 9'],
-  [{ nodes: '10' }, '--nodes must be a whole number from 1 to 9'],
-  [{ nodes: 'three' }, '--nodes must be a whole number from 1 to 9'],
-  [{ seconds: '1.5' }, '--seconds must be a whole number from 1 to 3600'],
-  [{ kills: '2', minutes: '3' }, '--kills and --minutes exclude each other'],
-  [{ 'against-nodes': '3' }, '--against-nodes must differ from --nodes'],
-];
-test.each(refused)('rejects raft with %j: %s', (values, message) => {
-  expect(() => benchmarks['raft']?.run(new BenchmarkArgs(values), () => undefined)).toThrow(message);
-});
-
 test.each<readonly [values: { readonly [name: string]: string | boolean }, message: string]>([
   [{ connections: '0' }, '--connections must be a whole number from 1 to 4096'],
+  [{ seconds: '1.5' }, '--seconds must be a whole number'],
   [{ rounds: '2' }, '--rounds is for --against-nodes'],
   [{ address: 'https://a:8200', 'kill-leader': true }, '--kill-leader and --address exclude each other'],
   [{ address: 'https://a:8200', 'disk-delay': '5' }, '--address and --disk-delay exclude each other'],

@@ -5,7 +5,6 @@ import { getDefaultMembershipChangeRules, getMembershipIndex } from '@lockstep/c
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { StateMachine } from '@lockstep/core/port';
 import { planRegionSwitch } from '@lockstep/core/regions/plan-switch';
-import { regionsFactVersion } from '@lockstep/core/regions/region-recorder';
 import { formatVotingConfig } from './check/membership-model.ts';
 import { convergenceTimeoutSeconds, nodesPerRegion, regionLinkDelayMs } from './limits.ts';
 import type { SeededRandom } from './random.ts';
@@ -69,8 +68,6 @@ export class SimulatedRegions {
       region: getSimulatedRegion(id),
       initialPrimaryRegion: 'east',
       autopilot,
-      build: { supportedVersion: regionsFactVersion, program: '' },
-      machine: { ...machine, neededVersion: () => regionsFactVersion },
     };
   }
 

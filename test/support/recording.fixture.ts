@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/contract/json';
 import { LogIndex, Term } from '@lockstep/contract/ids';
@@ -21,17 +21,15 @@ import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
 import type { RecordedRequest } from './recorded-node.fixture.ts';
+import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 // Files in a recording's directory:
 // - recording.json: keys and expected results
 // - log.jsonl: one committed entry per line
 // - snapshot.snap: a Raft snapshot at one of those entries
-// - <id>.saved: the saved snapshot that the log restores (since v2)
+// - <id>.saved: the saved snapshot that the log restores
 
-/**
- * Seal key, root token and expected results for replaying a Raft log written by an earlier release. Recordings are
- * never modified.
- */
+/** Seal key, root token and expected results for replaying a recorded Raft log. */
 export interface Recording {
   readonly clusterId: string;
   /** Hex-encoded static seal key, used only for this recording. */
@@ -48,10 +46,10 @@ export interface Recording {
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
 /** The recording that the oldest supported build wrote, at `oldestFactVersion`. */
-export const oldestRecording: string = join(recordingsFolder, 'v12');
+export const oldestRecording: string = join(recordingsFolder, `v${oldestFactVersion}`);
 export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
-/** Writes a recording. Throws if the directory exists, so that recordings are never overwritten. */
+/** Writes a recording, and replaces the one in `folder`. */
 export function writeRecording(
   folder: string,
   recorded: {
@@ -62,7 +60,8 @@ export function writeRecording(
   },
 ): void {
   const { recording, entries, snapshot, saved } = recorded;
-  mkdirSync(folder);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
   const lines = entries.map(({ data, ...entry }) =>
     JSON.stringify({ ...entry, data: Buffer.from(data).toString('base64') }),
   );

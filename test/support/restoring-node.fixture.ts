@@ -18,7 +18,7 @@ export interface RestoreTestNode {
   readonly directory: string;
   readonly restorer: SnapshotRestorer;
   readonly ask: (request: Omit<RecordedRequest, 'token'>) => Promise<Reply>;
-  readonly save: (factVersion?: number) => Promise<Buffer>;
+  readonly save: () => Promise<Buffer>;
   readonly restore: (
     file: Uint8Array,
     request?: { readonly force?: boolean; readonly verifiedId?: string },
@@ -58,7 +58,7 @@ export async function openRestoreTestNode(
     directory,
     restorer,
     ask: (request) => node.send({ ...request, token: rootToken }),
-    save: (factVersion) => saveSnapshotToBuffer(node, factVersion),
+    save: () => saveSnapshotToBuffer(node),
     restore: (file, { force = false, verifiedId } = {}) =>
       restorer.restore({ data: splitIntoChunks(file), force, verifiedId, signal: new AbortController().signal }),
     close: async () => {

@@ -1,13 +1,13 @@
 import type { RecordReplayNode } from './recorded-node.fixture.ts';
 import { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 
-/** Creates a snapshot saver for a test node. `factVersion` overrides the node's, and so selects the file format. */
-export function createTestSnapshotSaver(node: RecordReplayNode, factVersion?: number): SnapshotSaver {
+/** Creates a snapshot saver for a test node. */
+export function createTestSnapshotSaver(node: RecordReplayNode): SnapshotSaver {
   return new SnapshotSaver({
     state: node.state,
     sealController: node.sealController,
     consensus: node.consensus,
-    factVersion: () => factVersion ?? node.runtime.factVersion,
+    factVersion: () => node.runtime.factVersion,
     logTimeMs: node.machine.lastClusterTimeMs,
     timeOffsetMs: node.machine.timeOffsetMs,
     wallMs: node.clock.wallMs,
@@ -17,8 +17,8 @@ export function createTestSnapshotSaver(node: RecordReplayNode, factVersion?: nu
 }
 
 /** Saves a snapshot and returns the whole file. */
-export async function saveSnapshotToBuffer(node: RecordReplayNode, factVersion?: number): Promise<Buffer> {
-  const { chunks, close } = await createTestSnapshotSaver(node, factVersion).save();
+export async function saveSnapshotToBuffer(node: RecordReplayNode): Promise<Buffer> {
+  const { chunks, close } = await createTestSnapshotSaver(node).save();
   const pieces: Uint8Array[] = [];
   for await (const piece of chunks) pieces.push(piece);
   await close();

@@ -23,8 +23,6 @@ export interface AuditQuery {
   readonly path?: string | undefined;
   /** `write` matches both `create` and `update`. */
   readonly operation?: string | undefined;
-  /** Also matches `create`. With `update`, this is the form of `write` that a member with an earlier build accepts. */
-  readonly includesCreate?: boolean | undefined;
   /** Token accessor as it appears in the audit log: `hmac-sha256:…`. */
   readonly accessor?: string | undefined;
   readonly entity?: string | undefined;
@@ -161,7 +159,7 @@ function createFilter(query: AuditQuery): ActionFilter {
     throw fieldError('outcome', `must be one of ${auditOutcomes.join(', ')}`);
   if (remoteAddress !== undefined) requireCidr('remote_address', remoteAddress);
   const exact = exactFilters.filter((name) => query[name] !== undefined);
-  const operations = operation === 'write' || query.includesCreate === true ? ['create', 'update'] : [operation];
+  const operations = operation === 'write' ? ['create', 'update'] : [operation];
   const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
   const namespace = names.map((name) => `${name}/`).join('');
   const matchesPath = query.path === undefined ? undefined : createPathFilter(query.path, namespace);
@@ -207,7 +205,7 @@ function escapeRegExp(text: string): string {
 interface ParsedAuditLine {
   readonly isRequest: boolean;
   readonly action: AuditedAction;
-  /** IDs of the request's namespace and its ancestors below root. Earlier builds logged only the first. */
+  /** IDs of the request's namespace and its ancestors below root. */
   readonly namespaceIds: readonly unknown[];
   /** Path of the request's mount within its namespace, if that is a KV mount or a forwarded one. */
   readonly kvMount?: string | undefined;
@@ -219,10 +217,7 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
   if (line === undefined) return undefined;
   const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
   const isRequest = line['type'] === 'request';
-  const logged = asString(line['error_detail'] ?? line['error']);
-  // Earlier builds logged an error for a list without entries. That is a result, not a refusal.
-  const isEmptyList = ['list', 'scan'].includes(asString(request['operation'])) && /^not-found(: )?$/.test(logged);
-  const error = isEmptyList ? '' : logged;
+  const error = asString(line['error_detail'] ?? line['error']);
   const { id: namespaceId, path: namespacePath, ancestor_ids: ancestorIds } = asObject(request['namespace']);
   const namespace = asString(namespacePath);
   const login = asObject(line['login_failure'] ?? line['login']);

@@ -22,7 +22,7 @@ export interface VerifiedHashChain {
 /** The last line of an audit log's hash chain, as recorded in the cluster's state. */
 export interface RecordedChainHead {
   readonly node: string;
-  /** Name of the node. Absent from records written before fact version 4. */
+  /** Name of the node. */
   readonly node_name?: string;
   readonly device: string;
   readonly run: string;

@@ -1,14 +1,14 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
 import type { ApiClient } from './api.ts';
-import { CliError } from './failure.ts';
+import { CliError, createLocalError } from './failure.ts';
 
 /**
- * Reads the server's description of its engine types, by class (`secret` or `auth`) and type. Returns undefined if the
- * server is too old to publish it. The first request has no token, so the document lists no paths and is small. If a
+ * Reads the server's description of its engine types, by class (`secret` or `auth`) and type. Throws if the
+ * server publishes none, as Vault does. The first request has no token, so the document lists no paths and is small. If a
  * proxy or a rate limit refuses it, the request is repeated with the client's token.
  */
-export async function readEngineTypes(client: ApiClient): Promise<JsonObject | undefined> {
+export async function readEngineTypes(client: ApiClient): Promise<JsonObject> {
   const api = client.forLookup();
   const path = 'sys/internal/specs/openapi';
   const { data = {} } = await api
@@ -18,5 +18,8 @@ export async function readEngineTypes(client: ApiClient): Promise<JsonObject | u
       if (!api.hasToken || !(error instanceof CliError) || error.status === undefined) throw error;
       return await api.call('read', path);
     });
-  return getObjectField(data, 'x-lockstep-engines');
+  const types = getObjectField(data, 'x-lockstep-engines');
+  if (types === undefined)
+    throw createLocalError(`${api.address} does not describe its engines; use the address of a Lockstep node`);
+  return types;
 }

@@ -83,9 +83,7 @@ function classifyError(error: ServiceError, address: string): RequestAttemptResu
   const code = decodeErrorCode(details);
   if (code === undefined) return classifyByStatus(error, address);
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message: error.details };
-  // An older build sends no subcode over gRPC. It sends this trailer only when it sheds a request.
-  const hasPushback = error.metadata.get('grpc-retry-pushback-ms').length > 0;
-  const subcode = hasPushback ? 'overloaded' : decodeErrorSubcode(details);
+  const subcode = decodeErrorSubcode(details);
   const field = decodeInvalidField(details);
   const retryAfterMs = decodeRetryDelayMs(details);
   return {

@@ -125,14 +125,11 @@ test("preserves the server's error code", async () => {
   });
 });
 
-test.each([
-  { build: 'a current', subcode: 'overloaded' },
-  { build: 'an older', subcode: undefined },
-])('reports that a node of $build build has shed a request', async ({ subcode }) => {
+test('reports that a node has shed a request', async () => {
+  const subcode = 'overloaded';
   const address = await startServer((_call, reply) => {
     const metadata = new Metadata();
     metadata.set('grpc-status-details-bin', encodeStatusDetails('UNAVAILABLE', 'lockstep', undefined, subcode));
-    if (subcode === undefined) metadata.set('grpc-retry-pushback-ms', '1000');
     reply({ code: status.UNAVAILABLE, details: 'overloaded', metadata });
   });
   expect(await createClient([address], { attemptsMax: 1 }).request('read', 'x')).toMatchObject({

@@ -30,7 +30,7 @@ export interface ClusterView {
    * Signs links for a credential that is not stored. A login with the credential inherits them, if it has the result in
    * `provenanceClaim` or in the extension of `x509/provenance-extension.ts`.
    *
-   * @returns Base64, or undefined before fact version 7.
+   * @returns Base64, or undefined in `tryEngine`.
    */
   readonly signProvenance: (links: readonly Link[], binding: ProvenanceBinding) => string | undefined;
   /**

@@ -58,7 +58,7 @@ export type CredentialCounts = {
   readonly secret_ids: number;
   readonly certificates: number;
   readonly acme_accounts: number;
-  /** Authorizations of OIDC clients, each with its code or tokens. Absent from a scan by an earlier version. */
+  /** Authorizations of OIDC clients, each with its code or tokens. */
   readonly oidc_grants?: number;
 };
 

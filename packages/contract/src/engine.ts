@@ -258,7 +258,7 @@ export interface Caller {
    */
   readonly identity: TemplateIdentity;
   /**
-   * The principals from which the token derives; empty before fact version 7. The server copies them to a lease. Any
+   * The principals from which the token derives. The server copies them to a lease. Any
    * other credential must store `handOverLinks(call)`, or carry the result of `ClusterView.signProvenance`.
    */
   readonly provenance: readonly Link[];

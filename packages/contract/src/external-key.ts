@@ -18,6 +18,3 @@ export interface SignatureScheme {
   /** Selects RSASSA-PSS with a salt as long as the hash (RFC 8017, section 8.1), instead of PKCS #1 v1.5. */
   readonly isPss: boolean;
 }
-
-/** The fact version that introduced external keys. */
-export const externalKeysFactVersion = 9;

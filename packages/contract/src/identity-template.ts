@@ -1,4 +1,3 @@
-import { requireFactVersion } from './fact-version.ts';
 import { chargeWorkBudget } from './work-budget.ts';
 
 /**
@@ -107,16 +106,6 @@ const groupFields = /^identity\.groups\.(ids|names)\.(.+?)\.(?:(id|name)|metadat
 
 /** Reports whether a placeholder's name, without its braces, refers to the token's login. */
 export const isLoginPlaceholder = (name: string): boolean => name.trim().startsWith('identity.login.');
-
-/**
- * Checks that every node can expand the templates of a role that is being written.
- *
- * @throws {LockstepError} `failed-precondition` if a template uses `identity.login` before the upgrade is finished.
- */
-export function requireTemplateSupport(active: { readonly factVersion: number }, templates: readonly string[]): void {
-  if (templates.some((text) => text.split('{{').slice(1).some(isLoginPlaceholder)))
-    requireFactVersion(active, 6, 'a template with identity.login');
-}
 
 function parseLookup(name: string): IdentityPlaceholderResolver | undefined {
   if (name === 'identity.entity.id') return ({ entity }) => entity?.id;

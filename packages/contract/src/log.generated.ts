@@ -96,9 +96,9 @@ export interface Restore {
    * from those in the snapshot.
    */
   readonly versionOffset: number;
-  /** Log time minus cluster time after the restore. Requires fact version 6. */
+  /** Log time minus cluster time after the restore. */
   readonly timeOffsetMs: number;
-  /** Encoded CarriedContainments of the replaced state. Requires fact version 7. */
+  /** Encoded CarriedContainments of the replaced state. */
   readonly containments: Uint8Array | undefined;
 }
 export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
@@ -130,10 +130,7 @@ export interface Recovery {
   readonly commit: number;
   /** IDs of the members that the recovery removed. */
   readonly removedNodes: readonly number[];
-  /**
-   * Random ID of the new epoch, in hex. It distinguishes separate recoveries with the same epoch number. This field and
-   * the following ones require fact version 6.
-   */
+  /** Random ID of the new epoch, in hex. It distinguishes separate recoveries with the same epoch number. */
   readonly epochId: string;
   /** The standby region that the recovery made the primary, or empty if it was not a promotion. */
   readonly region: string;
@@ -294,7 +291,7 @@ export const envelopedRootKeyCodec: wire.MessageCodec<EnvelopedRootKey> = wire.m
 export interface SavedSnapshot {
   /** ID of the source cluster. */
   readonly clusterId: string;
-  /** ID of the enclosed Raft snapshot, consisting of its index and hash. File format 2 has it in its trailer. */
+  /** ID of the enclosed Raft snapshot, consisting of its index and hash. The file has it in its trailer. */
   readonly snapshotId: string;
   /** Index of the last entry included in the snapshot. */
   readonly index: number;
@@ -305,7 +302,7 @@ export interface SavedSnapshot {
    */
   readonly logTimeMs: number;
   readonly savedMs: number;
-  /** Size of the enclosed snapshot before encryption. File format 2 has this and `records` in its trailer. */
+  /** Size of the enclosed snapshot before encryption. The file has this and `records` in its trailer. */
   readonly bytes: number;
   readonly records: number;
   /** Newest fact version whose data the snapshot may contain. */
@@ -489,7 +486,7 @@ export const epochCodec: wire.MessageCodec<Epoch> = wire.message({
   firstIndex: wire.uint(2),
 });
 
-/** State record of the last forced recovery from quorum loss. Requires fact version 4. */
+/** State record of the last forced recovery from quorum loss. */
 export interface LastRecovery {
   /** Index of the log entry that recorded the forced recovery. `time_ms` is that entry's timestamp. */
   readonly index: number;
@@ -500,9 +497,9 @@ export interface LastRecovery {
    */
   readonly restoredIndex: number;
   readonly restoredMs: number;
-  /** Whether the recovery promoted a standby region. Requires fact version 6. */
+  /** Whether the recovery promoted a standby region. */
   readonly isPromotion: boolean;
-  /** The most recent epochs, oldest first. Requires fact version 6. */
+  /** The most recent epochs, oldest first. */
   readonly epochs: readonly Epoch[];
 }
 export const lastRecoveryCodec: wire.MessageCodec<LastRecovery> = wire.message({
@@ -528,7 +525,7 @@ export const timeRewindCodec: wire.MessageCodec<TimeRewind> = wire.message({
   toMs: wire.uint(3),
 });
 
-/** State record of the corrections of the cluster time. Requires fact version 6. */
+/** State record of the corrections of the cluster time. */
 export interface TimeRewinds {
   /** Log time minus cluster time. */
   readonly offsetMs: number;
@@ -551,7 +548,7 @@ export const timeGapCodec: wire.MessageCodec<TimeGap> = wire.message({
   waitMs: wire.uint(2),
 });
 
-/** State record of the recent periods that the cluster did not see pass. Requires fact version 6. */
+/** State record of the recent periods that the cluster did not see pass. */
 export interface TimeCheckpoint {
   /** Cluster time of the leader's last checkpoint, in Unix milliseconds. */
   readonly atMs: number;

@@ -5,8 +5,6 @@ import { LockstepError } from './errors.ts';
 import { decodeNamespaceId, encodeNamespaceId, type NamespaceId } from './ids.ts';
 import type { Link } from './provenance.generated.ts';
 
-/** The fact version from which credentials have links. */
-export const provenanceFactVersion = 7;
 /** Maximum links of a credential. It leaves room for a token with 16 ancestors after several logins. */
 export const linksPerCredentialMax = 40;
 /** Number of credentials of one series, in one chain, that get a principal of their own. */
@@ -72,8 +70,7 @@ export function findLastOfFullSeries(links: readonly Link[], link: Link): Link |
 }
 
 /**
- * Returns the caller's links for a credential that outlives the caller's token, such as a secret ID. They are empty before
- * {@link provenanceFactVersion}.
+ * Returns the caller's links for a credential that outlives the caller's token, such as a secret ID.
  */
 export function handOverLinks(
   call: Parameters<typeof getLogTimeMs>[0] & { readonly caller: { readonly provenance: readonly Link[] } | undefined },

@@ -65,8 +65,8 @@ export type ServiceList = {
 export type ServiceSummary = Pick<Service, 'owner' | 'runs_on' | 'version' | 'updated_time'> & {
   /** True if the caller is a member of the owner group. */
   readonly is_own: boolean;
-  /** True if an owner record limits the owner's places. An older server omits it. */
-  readonly has_owner_record?: boolean;
+  /** True if an owner record limits the owner's places. */
+  readonly has_owner_record: boolean;
 };
 
 /** `POST sys/services/NAME` with `dry_run`. Without it, the response is the {@link Service}. */

@@ -110,9 +110,6 @@ export const clockStepDelayMsMin: number = 5 * 60_000;
 /** A forward step is delayed for this part of its size: a day for 14 minutes, and a year for almost four days. */
 export const clockStepDelayRatio = 0.01;
 
-/** First fact version at which every member can decode the clock step in a clock reading or a confirmed read. */
-export const clockStepFactVersion = 9;
-
 /** Longest time for which the log time stands still to wait for the clocks. */
 export const logTimePauseMsMax = 1_000;
 

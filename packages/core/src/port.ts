@@ -87,8 +87,7 @@ export interface Consensus {
    */
   readonly callLeaderHost: (request: Uint8Array, done: (outcome: AppLayerRequestOutcome) => void) => void;
   /**
-   * Like `callLeaderHost`, but sends the request to any other member. A sealed member refuses it. A member whose
-   * software predates fact version 4 rejects it as forged.
+   * Like `callLeaderHost`, but sends the request to any other member. A sealed member refuses it.
    */
   readonly callMember: (request: AppLayerRequestToMember, done: (outcome: AppLayerRequestOutcome) => void) => void;
   /**
@@ -109,7 +108,7 @@ export interface AppLayerRequestToMember {
   readonly timeoutMs: number;
   /**
    * Does not use the cluster's keys, so either node may be sealed. Whoever has a member's disk can read and forge the request and
-   * its response. The recipient's build must support fact version 9.
+   * its response.
    */
   readonly isTlsOnly?: boolean;
 }
@@ -192,8 +191,6 @@ export interface PeerMessageCipher {
 /** The peer that will download a snapshot. */
 export interface SnapshotRecipient {
   readonly node: NodeId;
-  /** The newest fact version that the peer's build supports, or 0 if it is unknown. */
-  readonly supportedVersion: number;
 }
 
 /** A snapshot that a peer can download. It uses resources until it is closed. */

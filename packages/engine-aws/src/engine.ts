@@ -41,9 +41,6 @@ import {
   writeStaticRole,
 } from './static-roles.ts';
 
-/** The fact version that introduced the engine. */
-const awsEngineFactVersion = 9;
-
 const route = createRouteFactory<AwssecretsFact>();
 const named = { name: nameField };
 const issue = { summary: 'Generate an IAM user or a session', fields: credentialFields, handle: issueCredential };
@@ -73,7 +70,6 @@ const routes: readonly Route<AwssecretsFact>[] = [
 
 export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
   kind: 'aws',
-  since: awsEngineFactVersion,
   description: 'AWS credentials',
   irreplaceableLists: { 'static-roles': 'rotated access keys' },
   facts: awssecretsFacts,

@@ -33,7 +33,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
       discardDeletedConnection(state, fact.name);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
-      return deleteConnection(state, fact, at);
+      return deleteConnection(state, fact);
     case 'connectionReset':
       return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
     case 'rootPasswordGenerated':
@@ -112,14 +112,13 @@ function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly 
 function deleteConnection(
   state: WritableState,
   { name, retainUntilMs }: DatabaseFact & { readonly type: 'connectionDeleted' },
-  at: FactApplyContext,
 ): undefined {
   const stored = state.get(connectionStorageKey(name));
   if (retainUntilMs === 0) discardDeletedConnection(state, name);
   else if (stored !== undefined && readCounter(state.get(leaseCountStorageKey(name))) > 0) {
     state.put(deletedConnectionStoragePrefix + name, stored);
     state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
-  } else if (at.factVersion >= 6 && state.get(deletedConnectionStoragePrefix + name) !== undefined)
+  } else if (state.get(deletedConnectionStoragePrefix + name) !== undefined)
     state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
   state.wake(orphanedAccountScanJobPrefix + name, undefined);
   deleteRecord(state, connectionStorageKey(name));

@@ -28,7 +28,7 @@ export interface Connection {
   readonly isRotatedBySource: boolean;
   /**
    * The static role that rotates the root password, if any. Apply copies that role's passwords to `password` and
-   * `next_password`. Since fact version 6.
+   * `next_password`.
    */
   readonly staticRole: string;
 }
@@ -201,10 +201,7 @@ export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
 
 export interface StaticRoleDeleted {
   readonly name: string;
-  /**
-   * True if the database rejected the role's first password, so that its connection must discard it too. Since fact
-   * version 6.
-   */
+  /** True if the database rejected the role's first password, so that its connection must discard it too. */
   readonly isRejected: boolean;
 }
 export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire.message({
@@ -267,7 +264,7 @@ export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wi
 /** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
   readonly username: string;
-  /** Name of the user's connection. Empty in facts written before fact version 4. */
+  /** Name of the user's connection. */
   readonly connection: string;
 }
 export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({

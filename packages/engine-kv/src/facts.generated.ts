@@ -23,7 +23,6 @@ export interface SecretWritten {
   readonly path: string;
   /** A JSON object in UTF-8. */
   readonly data: Uint8Array;
-  /** Since fact version 7. */
   readonly author: Author | undefined;
 }
 export const secretWrittenCodec: wire.MessageCodec<SecretWritten> = wire.message({
@@ -79,7 +78,7 @@ export interface MetadataWritten {
   /** Whether `custom_metadata` replaces the existing metadata. */
   readonly hasCustomMetadata: boolean;
   readonly customMetadata: readonly MetadataPair[];
-  /** Since fact version 7. See SecretSettings. */
+  /** See SecretSettings. */
   readonly rotationPeriodSeconds: number | undefined;
   readonly rotateByMs: number | undefined;
 }
@@ -135,7 +134,6 @@ export interface ImportedVersion {
   readonly isDestroyed: boolean;
   /** A JSON object in UTF-8. Empty if the version was destroyed. */
   readonly data: Uint8Array;
-  /** Since fact version 7. */
   readonly author: Author | undefined;
 }
 export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = wire.message({

@@ -44,7 +44,6 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
   const before = readMetadata(call.state, path);
   const versions = Object.entries(request.versions)
     .map(([number, given]) => parseImportedVersion(number, given))
-    .map((version) => (call.factVersion < 7 ? { ...version, author: undefined } : version))
     .sort((a, b) => a.version - b.version);
   const newest = before?.currentVersion ?? 0;
   const [first] = versions;

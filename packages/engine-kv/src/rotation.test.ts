@@ -31,13 +31,6 @@ it.each(['soon', '2026-02-30', '2026-13-01', '1969-01-01', '2026-03-01T00:00:00Z
   expect(write('metadata', { rotate_by: date })).rejects.toThrow('rotate_by must be a date'),
 );
 
-it('stores neither rotation settings nor authors before the upgrade is finished', async () => {
-  mount = tryEngine(kv, { random: randomBytes, factVersion: 6 });
-  await expect(write('metadata', { rotation_period: '1d' })).rejects.toThrow('lockstep upgrade finish');
-  await put('a');
-  expect((await mount.request('read', 'metadata/web')).data).not.toHaveProperty('versions.1.created_by');
-});
-
 it('starts the period again for a new value, but not for a repeated one or a rollback', async () => {
   expect(await write('metadata', { rotation_period: '10d' })).toBeUndefined();
   expect([await put('a'), await put('a')]).toEqual(['2026-01-13', '2026-01-13']);

@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair, MetadataWritten } from './facts.generated.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
@@ -33,7 +32,7 @@ export function writeSecretMetadata(call: Call, request: MetadataRequest): Decis
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given ?? {}));
-  return { facts: [buildMetadataFact(call, path, request, customMetadata)], reply: {} };
+  return { facts: [buildMetadataFact(path, request, customMetadata)], reply: {} };
 }
 
 /** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
@@ -45,7 +44,6 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
   return {
     facts: [
       buildMetadataFact(
-        call,
         path,
         request,
         given === undefined ? undefined : checkCountAndSort(mergeCustomMetadata(call, path, given)),
@@ -63,7 +61,6 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
 }
 
 function buildMetadataFact(
-  call: Call,
   path: string,
   request: MetadataRequest,
   customMetadata: readonly MetadataPair[] | undefined,
@@ -79,16 +76,14 @@ function buildMetadataFact(
     deleteVersionAfterSeconds: request.delete_version_after,
     hasCustomMetadata: customMetadata !== undefined,
     customMetadata: customMetadata ?? [],
-    ...parseRotation(call, request),
+    ...parseRotation(request),
   };
 }
 
-function parseRotation(
-  call: Call,
-  { rotation_period: period, rotate_by: date }: MetadataRequest,
-): Pick<MetadataWritten, 'rotationPeriodSeconds' | 'rotateByMs'> {
-  if (period || date) requireFactVersion(call, 7, 'a rotation date or period');
-  if (call.factVersion < 7) return { rotationPeriodSeconds: undefined, rotateByMs: undefined };
+function parseRotation({
+  rotation_period: period,
+  rotate_by: date,
+}: MetadataRequest): Pick<MetadataWritten, 'rotationPeriodSeconds' | 'rotateByMs'> {
   return { rotationPeriodSeconds: period, rotateByMs: date === undefined ? undefined : parseRotationDate(date) };
 }
 

@@ -37,8 +37,8 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   return buildWriteDecision(path, data, describeAuthor(call, 'patch'));
 }
 
-function describeAuthor({ caller, factVersion }: Call, operation: 'update' | 'patch'): Author | undefined {
-  if (caller === undefined || factVersion < 7) return undefined;
+function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author | undefined {
+  if (caller === undefined) return undefined;
   // The readers of a secret must not learn the principals of an ancestor namespace.
   if (caller.isFromOtherNamespace === true) return { actor: '(ancestor namespace)', entityId: '', operation };
   return { actor: caller.displayName, entityId: caller.entityId, operation };

@@ -57,7 +57,7 @@ export interface Role {
   readonly allowed_domains_template: boolean;
   readonly allowed_uri_sans_template: boolean;
   readonly allow_globs_in_identity_templates: boolean;
-  /** `json`, or empty for `json-csr`. Since fact version 6. */
+  /** `json`, or empty for `json-csr`. */
   readonly serial_number_source: string;
 }
 export const roleCodec: wire.MessageCodec<Role> = wire.message({
@@ -143,7 +143,7 @@ export interface CertificateIssued {
   readonly role: string;
   /** Common name and alternative names as text. */
   readonly names: readonly string[];
-  /** The links of the requester. Empty for a CA or an imported certificate. Requires fact version 7. */
+  /** The links of the requester. Empty for a CA or an imported certificate. */
   readonly links: readonly Link[];
 }
 export const certificateIssuedCodec: wire.MessageCodec<CertificateIssued> = wire.message({
@@ -219,19 +219,16 @@ export interface Issuer {
   /** Go's name for the algorithm, such as `SHA256WithRSA`. Empty selects the key's default. */
   readonly revocationSignatureAlgorithm: string;
   readonly revokedAtMs: number | undefined;
-  /**
-   * IDs of deleted issuers with the same subject and key, whose revocations stay in this issuer's CRL. Since fact
-   * version 6.
-   */
+  /** IDs of deleted issuers with the same subject and key, whose revocations stay in this issuer's CRL. */
   readonly formerIssuerIds: readonly string[];
-  /** Time at which automatic rotation added the issuer, or 0 for any other issuer. Since fact version 6. */
+  /** Time at which automatic rotation added the issuer, or 0 for any other issuer. */
   readonly rotationStartMs: number;
-  /** Whether it signed while `config/urls` named the mount's `ca` or `crl` path. Since fact version 6. */
+  /** Whether it signed while `config/urls` named the mount's `ca` or `crl` path. */
   readonly hasSharedUrls: boolean;
   /**
    * Why a root is a trust anchor: `generated` in this mount, received from the `parent`, imported by an `operator` with
-   * sudo, or `inherited` from Vault or an older build. `none` if it only completes chains. Absent for an intermediate
-   * CA, and for a root from Vault or an older build until the mount's next import. Since fact version 6.
+   * sudo, or `inherited` from Vault. `none` if it only completes chains. Absent for an intermediate CA, and for a root
+   * from Vault until the mount's next import.
    */
   readonly trust: string | undefined;
 }
@@ -295,9 +292,9 @@ export interface CrlSettings {
   readonly hasDeltas: boolean;
   readonly deltaSeconds: number;
   readonly allowsExpiredRevocation: boolean;
-  /** `max_crl_entries`, with 0 for -1. Absent if it was never set. Since fact version 6. */
+  /** `max_crl_entries`, with 0 for -1. Absent if it was never set. */
   readonly entriesMax: number | undefined;
-  /** The durations as the client wrote them, which reads return. Since fact version 6. */
+  /** The durations as the client wrote them, which reads return. */
   readonly texts: CrlDurationTexts | undefined;
 }
 export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
@@ -315,7 +312,7 @@ export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
 
 export interface CrlConfigured {
   readonly expirySeconds: number;
-  /** Additional CRL and OCSP settings. Absent in facts written by earlier versions. */
+  /** Additional CRL and OCSP settings. */
   readonly settings: CrlSettings | undefined;
 }
 export const crlConfiguredCodec: wire.MessageCodec<CrlConfigured> = wire.message({
@@ -367,7 +364,6 @@ export interface CaKey {
   readonly bits: number;
   /** PKCS #8 private key, protected by the encryption of the log and state. Empty for an external key. */
   readonly pkcs8: Uint8Array;
-  /** Since fact version 9. */
   readonly external: ExternalCaKey | undefined;
 }
 export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
@@ -479,7 +475,6 @@ export interface AutoTidy {
   readonly isEnabled: boolean;
   readonly intervalSeconds: number;
   readonly options: TidyOptions | undefined;
-  /** Since fact version 6. */
   readonly storedOnly: StoredOnlyTidySettings | undefined;
 }
 export const autoTidyCodec: wire.MessageCodec<AutoTidy> = wire.message({
@@ -552,7 +547,7 @@ export interface AcmeConfig {
   readonly challengeNetworks: readonly string[];
   /** Secret key that authenticates ACME nonces, so that any node can verify a nonce issued by another. */
   readonly nonceKey: Uint8Array;
-  /** Maximum lifetime of a certificate, or 0 for 90 days. This and the following fields need fact version 6. */
+  /** Maximum lifetime of a certificate, or 0 for 90 days. */
   readonly ttlSecondsMax: number;
   /** Addresses or networks, as they were written. A challenge's address must also satisfy `challenge_networks`. */
   readonly permittedRanges: readonly string[];
@@ -587,7 +582,7 @@ export interface AcmeBinding {
   readonly createdMs: number;
   /** Path of the ACME directory, relative to the mount. */
   readonly directory: string;
-  /** The links of the token that created the key. Requires fact version 7. */
+  /** The links of the token that created the key. */
   readonly links: readonly Link[];
 }
 export const acmeBindingCodec: wire.MessageCodec<AcmeBinding> = wire.message({
@@ -625,7 +620,7 @@ export interface AcmeAccount {
   readonly binding: string;
   /** The JWK thumbprint (RFC 7638), in base64url. */
   readonly thumbprint: string;
-  /** The links of the external account binding. Requires fact version 7. */
+  /** The links of the external account binding. */
   readonly links: readonly Link[];
 }
 export const acmeAccountCodec: wire.MessageCodec<AcmeAccount> = wire.message({
@@ -843,7 +838,7 @@ export interface RotationConfig {
   readonly ttlSeconds: number;
   /** The signer of successors: `self`, `external`, or the path of another mount. */
   readonly parent: string;
-  /** The external key of the next successor. It stays set after its use. Since fact version 9. */
+  /** The external key of the next successor. It stays set after its use. */
   readonly nextExternalKeyRef: string;
 }
 export const rotationConfigCodec: wire.MessageCodec<RotationConfig> = wire.message({
@@ -904,7 +899,7 @@ export interface RotationProgress {
   readonly problem: string;
   /** Time of the next attempt, or 0 if none is needed. */
   readonly dueMs: number;
-  /** Whether an operator must name the external key of the successor. Since fact version 9. */
+  /** Whether an operator must name the external key of the successor. */
   readonly awaitsKey: boolean;
 }
 export const rotationProgressCodec: wire.MessageCodec<RotationProgress> = wire.message({
@@ -1081,13 +1076,11 @@ export type PkiFact =
   | ({ readonly type: 'acmeAccountsDeleted' } & AcmeAccountsDeleted)
   | ({ readonly type: 'expiryScanChanged' } & ExpiryScan)
   | ({ readonly type: 'revocationImported' } & RevocationImported)
-  /** This and the following facts need fact version 6. */
   | ({ readonly type: 'rotationConfigured' } & RotationConfig)
   | ({ readonly type: 'rotationAdvanced' } & RotationProgress)
   | ({ readonly type: 'delegationWritten' } & DelegationWritten)
   | ({ readonly type: 'delegationDeleted' } & DelegationDeleted)
   | ({ readonly type: 'bundleReported' } & BundleReport)
-  /** This and the following facts need fact version 9. */
   | ({ readonly type: 'crlSigned' } & CrlSigned)
   | ({ readonly type: 'crlSigningAdvanced' } & CrlSigning)
   | ({ readonly type: 'childCertified' } & ChildCertified);
@@ -1152,7 +1145,7 @@ export interface Certificate {
   readonly role: string;
   /** The common name and alternative names, for inventory searches. */
   readonly names: readonly string[];
-  /** The links of the requester. Empty for a CA or an imported certificate. Requires fact version 7. */
+  /** The links of the requester. Empty for a CA or an imported certificate. */
   readonly links: readonly Link[];
 }
 export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({

@@ -51,12 +51,6 @@ test("enforce_leaf_not_after_behavior keeps an intermediate within its issuer's 
   expect((await issue(mount, request, 'root/sign-intermediate'))['expiration']).toBe(root['expiration']);
 });
 
-test.each(settings)('%s refuses %j until the upgrade is finished', async (path, fields) => {
-  const mount = tryEngine(pki, { random: randomBytes, factVersion: 5 });
-  await expect(mount.request('write', path, fields)).rejects.toThrow('needs a finished upgrade');
-  await mount.request('write', path, (await mount.request('write', path, {})).data);
-});
-
 test.each<[string, RawFields]>([
   ['config/acme', { max_ttl: 0 }],
   ['config/acme', { challenge_permitted_ip_ranges: 'x' }],

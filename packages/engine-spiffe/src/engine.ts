@@ -82,7 +82,6 @@ const routes: readonly Route<SpiffeFact>[] = [
 
 export const spiffe: Engine = defineEngine<SpiffeFact>({
   kind: 'spiffe',
-  since: 6,
   description: 'SPIFFE identities for workloads',
   isWorkerSafe: true,
   irreplaceableLists: { issuers: 'private keys' },

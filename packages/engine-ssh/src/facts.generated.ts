@@ -85,7 +85,7 @@ export interface RoleWritten {
   readonly port: number;
   readonly cidrList: string;
   readonly excludeCidrList: string;
-  /** Whether `default_user` may contain identity templates. All template flags require fact version 3. */
+  /** Whether `default_user` may contain identity templates. */
   readonly defaultUserTemplate: boolean;
   readonly allowedUsersTemplate: boolean;
   readonly allowedDomainsTemplate: boolean;
@@ -241,7 +241,7 @@ export interface Role {
   readonly port: number;
   readonly cidrList: string;
   readonly excludeCidrList: string;
-  /** Whether `default_user` may contain identity templates. All template flags require fact version 3. */
+  /** Whether `default_user` may contain identity templates. */
   readonly defaultUserTemplate: boolean;
   readonly allowedUsersTemplate: boolean;
   readonly allowedDomainsTemplate: boolean;

@@ -94,14 +94,3 @@ test("an issuer's public key cannot carry a second key", async () => {
 test('key_id_format does not expand inherited properties', async () => {
   expect(await sign(await mount({ key_id_format: '{{role_name}}-{{constructor}}' }))).toContain('r-{{constructor}}');
 });
-
-test.each(['default_user', 'allowed_users', 'allowed_domains', 'default_extensions'])(
-  'refuses identity.login in %s until the upgrade is finished',
-  async (field) => {
-    const pod = '{{ identity.login.auth_1.metadata.pod_name }}';
-    const role = { ...users, [field]: field === 'default_extensions' ? { pod } : pod, [`${field}_template`]: true };
-    const engine = tryEngine(ssh, { random: randomBytes, factVersion: 5 });
-    await expect(engine.request('write', 'roles/r', role)).rejects.toThrow('needs a finished upgrade');
-    await mount(role);
-  },
-);

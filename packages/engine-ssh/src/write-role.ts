@@ -12,7 +12,6 @@ import {
 } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
-import { requireTemplateSupport } from '@lockstep/contract/identity-template';
 import { parseCidrList } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
 import { commaSeparatedListLengthMax, roleOrIssuerNameLengthMax } from './limits.ts';
@@ -90,7 +89,7 @@ export const roleFields = {
 export const allowedSigningAlgorithms: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
 
 /** Creates or replaces a role. Omitted fields are reset to their defaults. */
-export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
+export function writeRole(_call: Call, given: RoleRequest): Decision<SshFact> {
   const request = { ...given, key_type: given.key_type.toLowerCase() };
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
@@ -111,8 +110,6 @@ export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
   parseCidrList(request.exclude_cidr_list, 'exclude_cidr_list');
   const role = buildRole(request, signer);
   checkTemplates(role);
-  const extensions = role.defaultExtensions.map(({ value }) => value);
-  requireTemplateSupport(call, [role.defaultUser, role.allowedUsers, role.allowedDomains, ...extensions]);
   return { facts: [{ type: 'roleWritten', name: request.role, ...role }], reply: {} };
 }
 

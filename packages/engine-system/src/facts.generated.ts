@@ -61,10 +61,7 @@ export interface MountRecord {
   readonly migration: string;
   /** Whether leases issued under the mount's previous path are still being revoked. */
   readonly isMoving: boolean;
-  /**
-   * Vault's `local` flag. It has no effect, because Lockstep has no cross-cluster replication.
-   * Fields 22 to 26 require fact version 3.
-   */
+  /** Vault's `local` flag. It has no effect, because Lockstep has no cross-cluster replication. */
   readonly isLocal: boolean;
   /** Vault's `seal_wrap` flag. It is stored but has no effect, as in OpenBao and Vault's community edition. */
   readonly isSealWrapped: boolean;
@@ -75,10 +72,10 @@ export interface MountRecord {
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
-  /** Request and response fields that the audit log does not hash. Fields 27 and 28 require fact version 4. */
+  /** Request and response fields that the audit log does not hash. */
   readonly auditRequestKeys: readonly string[];
   readonly auditResponseKeys: readonly string[];
-  /** Present if `kind` is "plugin". Requires fact version 9. */
+  /** Present if `kind` is "plugin". */
   readonly plugin: MountPlugin | undefined;
 }
 export const mountRecordCodec: wire.MessageCodec<MountRecord> = wire.message({
@@ -121,7 +118,7 @@ export const mountDisabledCodec: wire.MessageCodec<MountDisabled> = wire.message
 });
 
 export interface MountTuned {
-  /** Mount ID. Since fact version 3, "token" refers to the built-in token auth method. */
+  /** Mount ID. "token" refers to the built-in token auth method. */
   readonly id: string;
   readonly description: string;
   readonly options: readonly MountOption[];
@@ -133,14 +130,11 @@ export interface MountTuned {
   readonly lockoutSeconds: number;
   readonly lockoutResetSeconds: number;
   readonly isLockoutOff: boolean;
-  /**
-   * Whether `listing_visibility` was explicitly set to `hidden`.
-   * Fields 12 to 14 require fact version 3.
-   */
+  /** Whether `listing_visibility` was explicitly set to `hidden`. */
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
-  /** Request and response fields that the audit log does not hash. Fields 15 and 16 require fact version 4. */
+  /** Request and response fields that the audit log does not hash. */
   readonly auditRequestKeys: readonly string[];
   readonly auditResponseKeys: readonly string[];
 }
@@ -281,9 +275,9 @@ export interface Quota {
   readonly leasesMax: number;
   /** Login role to which the quota applies. Empty for all roles. */
   readonly role: string;
-  /** The namespace that `path` is in, such as `team/`. Empty for the root namespace. Since fact version 6. */
+  /** The namespace that `path` is in, such as `team/`. Empty for the root namespace. */
   readonly namespacePath: string;
-  /** Whether a rate limit on a whole namespace also covers its descendants. Since fact version 6. */
+  /** Whether a rate limit on a whole namespace also covers its descendants. */
   readonly isInheritable: boolean;
 }
 export const quotaCodec: wire.MessageCodec<Quota> = wire.message({
@@ -340,7 +334,7 @@ export interface RegisteredPlugin {
   readonly args: readonly string[];
   /** Environment variables as `NAME=value`. May contain secrets. */
   readonly env: readonly string[];
-  /** "secret" or "auth", which require fact version 9. Empty for a database plugin. */
+  /** "secret" or "auth". Empty for a database plugin. */
   readonly engineClass: string;
 }
 export const registeredPluginCodec: wire.MessageCodec<RegisteredPlugin> = wire.message({
@@ -426,7 +420,7 @@ export const leaderVersionRecordedCodec: wire.MessageCodec<LeaderVersionRecorded
   version: wire.text(1),
 });
 
-/** Records that a mount, or an object outside the mounts, came from a source Vault. Requires fact version 6. */
+/** Records that a mount, or an object outside the mounts, came from a source Vault. */
 export interface ImportRecord {
   /** API path of the object, or the mount's path with a trailing slash. */
   readonly path: string;
@@ -451,7 +445,7 @@ export const importRecordDeletedCodec: wire.MessageCodec<ImportRecordDeleted> = 
   path: wire.text(1),
 });
 
-/** Sets the base URL that reaches the cluster in any region. Requires fact version 6. */
+/** Sets the base URL that reaches the cluster in any region. */
 export interface ClusterAddressSet {
   readonly address: string;
 }
@@ -459,7 +453,7 @@ export const clusterAddressSetCodec: wire.MessageCodec<ClusterAddressSet> = wire
   address: wire.text(1),
 });
 
-/** Allows new keys while a standby region is unavailable. Requires fact version 6. */
+/** Allows new keys while a standby region is unavailable. */
 export interface StandbyWaived {
   /** 0 ends the waiver. */
   readonly untilMs: number;
@@ -468,7 +462,6 @@ export const standbyWaivedCodec: wire.MessageCodec<StandbyWaived> = wire.message
   untilMs: wire.uint(1),
 });
 
-/** Requires fact version 9. */
 export interface MountPluginChanged {
   readonly id: string;
   readonly plugin: MountPlugin | undefined;
@@ -508,7 +501,7 @@ export const externalKeyRecordCodec: wire.MessageCodec<ExternalKeyRecord> = wire
   grants: wire.repeatedText(4),
 });
 
-/** An HSM or KMS with its keys and their grants. Requires fact version 9. */
+/** An HSM or KMS with its keys and their grants. */
 export interface ExternalKeyConfig {
   readonly name: string;
   /** `pkcs11`, `awskms` or `transit`. */

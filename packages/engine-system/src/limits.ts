@@ -68,5 +68,3 @@ export const clusterAddressLengthMax = 300;
 
 /** Maximum duration of a waiver, so that a forgotten one ends. */
 export const standbyWaiverSecondsMax: number = 7 * 24 * 3600;
-/** The fact version from which a lease count quota on an auth mount counts its tokens. */
-export const loginQuotaFactVersion = 9;

@@ -26,6 +26,6 @@ test.each<[string, Partial<MountRecord>[], Partial<MountRecord>[], boolean]>([
   ['the last allowed mount', [], Array.from({ length: mountsMax }, (_, at) => ({ path: `${at}/` })), false],
   ['the last allowed byte', [], [{ path: 'a/', description: 'a'.repeat(tenantMountTableBytesMax) }], false],
 ])('checks a path after %s', (_name, before, after, isMet) => {
-  const { mountEntry = '' } = expectMountUnchanged({ state: createState(before), factVersion: 9 }, own.path);
+  const { mountEntry = '' } = expectMountUnchanged({ state: createState(before) }, own.path);
   expect(isMountEntryUnchanged(createState(after), mountEntry)).toBe(isMet);
 });

@@ -10,11 +10,11 @@ import { type MountTable, readMountTable } from './mount-table.ts';
 
 /** Returns the expectation that the mount at `path` is unchanged, or that no mount overlaps a `path` that is free. */
 export function expectMountUnchanged(
-  { state, factVersion }: Pick<Call, 'state' | 'factVersion'>,
+  { state }: Pick<Call, 'state'>,
   path: string,
 ): Expectation & { readonly kind: 'unchanged' } {
   const expect = { kind: 'unchanged', key: mountsKey, version: state.version(mountsKey) } as const;
-  return factVersion < 9 ? expect : { ...expect, mountEntry: describeEntry(readMountTable(state), path) };
+  return { ...expect, mountEntry: describeEntry(readMountTable(state), path) };
 }
 
 /** Checks `Expectation.mountEntry` against a table that has changed. If the table is full, the handler must check its limits again. */

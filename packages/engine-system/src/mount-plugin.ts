@@ -6,9 +6,6 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { MountOption, MountPlugin, MountRecord, SystemFact } from './facts.generated.ts';
 
-/** The fact version that introduced secret and auth plugins. */
-export const pluginFactVersion = 9;
-
 /** The `kind` of every plugin mount. A plugin may have the name of a built-in engine, and must not be taken for it. */
 export const pluginMountKind = 'plugin';
 

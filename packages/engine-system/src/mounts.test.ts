@@ -12,6 +12,7 @@ import { type MountRecord, type SystemFact, systemFacts } from './facts.generate
 import { mountDescriptionLengthMax, mountPathLengthMax } from './limits.ts';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { findMountByPath, readMountTable } from './mount-table.ts';
+import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 const system = (): EngineHarness => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
 const kv = { type: 'kv-v2' };
@@ -226,7 +227,7 @@ describe('the fact version', () => {
       );
       return readFactVersion(state.readable);
     });
-    expect([readFactVersion(new MemoryState().readable), ...versions]).toEqual([5, 6, 6, 6, 7]);
+    expect([readFactVersion(new MemoryState().readable), ...versions]).toEqual([oldestFactVersion, 6, 6, 6, 7]);
   });
 });
 

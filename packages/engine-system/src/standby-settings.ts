@@ -2,7 +2,6 @@
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { clusterAddressSetCodec, standbyWaivedCodec, type SystemFact } from './facts.generated.ts';
@@ -44,8 +43,7 @@ export function formatWaiverEnd({ state, now }: Pick<Call, 'state' | 'now'>): st
   return endMs > now ? new Date(endMs).toISOString() : '';
 }
 
-function setAddress(call: Call, fields: { readonly address: string }): Decision<SystemFact> {
-  requireFactVersion(call, 6, 'a cluster address');
+function setAddress(_call: Call, fields: { readonly address: string }): Decision<SystemFact> {
   const origin = fields.address.replace(/\/$/, '');
   if (!/^https?:/.test(origin) || URL.parse(origin)?.origin !== origin)
     throw fieldError('address', 'must have only a scheme, a host and an optional port, as in https://example.com:8200');
@@ -53,7 +51,6 @@ function setAddress(call: Call, fields: { readonly address: string }): Decision<
 }
 
 function waive(call: Call, fields: { readonly ttl: number }): Decision<SystemFact> {
-  requireFactVersion(call, 6, 'a waiver');
   if (fields.ttl < 1 || fields.ttl > standbyWaiverSecondsMax) throw fieldError('ttl', 'must be between 1s and 168h');
   const untilMs = call.now + fields.ttl * 1000;
   return {

@@ -41,7 +41,7 @@ export const codeUsedCodec: wire.MessageCodec<CodeUsed> = wire.message({
   counter: wire.uint(2),
 });
 
-/** Records a failed TOTP validation. Requires fact version 4. */
+/** Records a failed TOTP validation. */
 export interface CodeRejected {
   readonly count: number;
   readonly lockedUntilMs: number;

@@ -3,7 +3,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
@@ -143,8 +142,6 @@ export async function decodeBackup(call: Pick<Call, 'signal' | 'factVersion'>, t
     const found: unknown = current[String(number)] ?? archived[number - settings.minAvailableVersion];
     return { number, ...parseVersion(type, requireObject(found, `lacks version ${number}`)) };
   });
-  // Older nodes would compute HMACs with the empty key.
-  if (versions.some(({ hmacKey }) => hmacKey.length === 0)) requireFactVersion(call, 6, 'a backup without hmac_key');
   return { name: typeof key['name'] === 'string' ? key['name'] : '', settings, versions };
 }
 

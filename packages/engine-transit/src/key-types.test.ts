@@ -227,8 +227,6 @@ test('restores a hand-written RSA backup, which signs but has no HMAC key until 
   const keys = { 1: { hmac_key: null, rsa_key: { N, E, D, Primes } } };
   const policy = { name: 'written', type: 3, latest_version: 1, exportable: true, keys };
   const backup = btoa(JSON.stringify({ policy, archived_keys: { keys: [] } }));
-  const older = tryEngine(transit, { random: randomBytes, factVersion: 5 });
-  await expect(older.request('write', 'restore', { backup })).rejects.toThrow('needs a finished upgrade');
   await write('restore', { backup });
   const signed = await write('sign/written', { input, signature_algorithm: 'pkcs1v15' });
   const signature = Buffer.from(String(signed['signature']).split(':')[2] ?? '', 'base64');

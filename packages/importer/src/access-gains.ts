@@ -9,7 +9,7 @@ import { parsePathPattern } from '@lockstep/policy/rule';
 import { getStringArrayField } from '@lockstep/contract/json';
 import { namesPerFindingMax } from './limits.ts';
 import { loadPolicyFields } from './load-engines.ts';
-import { listNames, type MigrationContext, reportUnenforcedRestriction } from './migration.ts';
+import { listNames, type MigrationContext } from './migration.ts';
 import { getStringField } from './migration-client.ts';
 import { readObjectState } from './records.ts';
 
@@ -71,10 +71,9 @@ export async function reportObjectGains(
 
 /**
  * Reports the policies that only this cluster has. A token keeps the name of a deleted policy, and would get these rules.
- * One that an earlier version may have imported blocks a switch.
  */
 export async function reportLocalOnlyPolicies(migration: MigrationContext): Promise<void> {
-  const { from, to, report, sourceId, sourceNamespace = '', comparesOnly } = migration;
+  const { from, to, report, sourceId, sourceNamespace = '' } = migration;
   // Only tokens of the root namespace are accepted here.
   if (sourceId === undefined || sourceNamespace !== '') return;
   const shared = new Set(await listNames(from, acls));
@@ -82,13 +81,7 @@ export async function reportLocalOnlyPolicies(migration: MigrationContext): Prom
   for (const name of (await listNames(to, acls)).filter((one) => !shared.has(one))) {
     const path = `${acls}/${name}`;
     const state = await readObjectState(migration, path);
-    if (state === 'unknown' && comparesOnly === true)
-      reportUnenforcedRestriction(
-        migration,
-        path,
-        'the source Vault lacks it, and may have deleted it after an import',
-      );
-    else if (state === 'none' || state === 'unknown') names.push(name);
+    if (state === 'none') names.push(name);
   }
   if (names.length > 0)
     report.addFinding(

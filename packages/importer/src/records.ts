@@ -26,17 +26,16 @@ export async function advanceMountState(
 
 /**
  * - `none`: the object was not imported.
- * - `unknown`: an earlier version, which kept no records, may have imported it.
  * - `pending`: an import was interrupted while it created the object.
  * - `renamed`: the source's policy of this name has another name here.
  * - `untracked`: such an object has no record, because it belongs to a mount or comes from a snapshot.
  */
-export type ObjectState = 'none' | 'unknown' | 'pending' | 'imported' | 'renamed' | 'untracked';
+export type ObjectState = 'none' | 'pending' | 'imported' | 'renamed' | 'untracked';
 
 export async function readObjectState({ to, sourceId }: MigrationContext, path: string): Promise<ObjectState> {
   if (sourceId === undefined || !/^(?:sys|identity|auth\/token)\//.test(path)) return 'untracked';
   const state = getStringField(await to.request('GET', getRecordPath(path)), 'state');
-  return (['unknown', 'pending', 'imported', 'renamed'] as const).find((known) => known === state) ?? 'none';
+  return (['pending', 'imported', 'renamed'] as const).find((known) => known === state) ?? 'none';
 }
 
 /**
@@ -59,15 +58,13 @@ export async function recordImport(
 
 /** Reports whether an object that the target lacks must not be created, and adds the reason to the report. */
 export function reportLocalDeletion(migration: MigrationContext, path: string, state: ObjectState): boolean {
-  const { report, overwrites, comparesOnly, sourceNamespace = '' } = migration;
+  const { report, sourceNamespace = '' } = migration;
   if (state === 'imported') {
     const command = `lockstep delete ${getRecordPath(path)}${sourceNamespace === '' ? '' : ' in its namespace'}`;
     report.addFinding(path, 'incomplete', `it was deleted here; to import it again, first run: ${command}`);
     return true;
   }
-  if (state !== 'unknown' || overwrites || comparesOnly === true) return false;
-  report.addFinding(path, 'differs', 'it is new, or was deleted here before the upgrade; --overwrite creates it');
-  return true;
+  return false;
 }
 
 export function getRecordPath(path: string): string {

@@ -5,7 +5,7 @@ export interface PolicyWritten {
   readonly name: string;
   /** HCL or JSON, as the caller sent it. */
   readonly text: string;
-  /** Whether the values of identity templates may contain slashes. Since fact version 6. */
+  /** Whether the values of identity templates may contain slashes. */
   readonly allowsSlashes: boolean;
 }
 export const policyWrittenCodec: wire.MessageCodec<PolicyWritten> = wire.message({

@@ -7,8 +7,6 @@ export const policyBytesMax: number = 512 * 1024;
 export const hclTokensMax = 65_536;
 /** Maximum size of a password policy, which is parsed for each password. */
 export const passwordPolicyBytesMax: number = 64 * 1024;
-/** The limits of an ACL policy before fact version 6. Older nodes cannot compile a policy that exceeds them. */
-export const version5PolicyLimits = { bytes: 64 * 1024, wildcardPathSegments: 8192 } as const;
 /** Maximum number of rules that the warnings of one write name. */
 export const rulesPerWarningMax = 10;
 /** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */

@@ -9,7 +9,7 @@ import { readPolicies } from './read-policy.ts';
 const path = 'policies/acl/a';
 const grant = (...paths: readonly string[]): string =>
   paths.map((one) => `path "${one}" {\n  capabilities = ["read"]\n}\n`).join('');
-const createMount = (factVersion = 6): EngineHarness => tryEngine(policyEngine, { random: randomBytes, factVersion });
+const createMount = (): EngineHarness => tryEngine(policyEngine, { random: randomBytes });
 const readAcl = ({ state }: EngineHarness): Acl =>
   buildAcl(readPolicies(state.readable, ['a']).map(({ policy }) => policy));
 const generated = grant(
@@ -68,13 +68,4 @@ test('reads allow_slashes_in_identity_templates back until a write omits it', as
   expect((await mount.request('read', path)).data).toEqual({ name: 'a', ...fields });
   await mount.request('write', path, { policy: fields.policy });
   expect((await mount.request('read', path)).data).toEqual({ name: 'a', policy: fields.policy });
-});
-
-test.each([
-  ['slashes', { policy: grant('a'), allow_slashes_in_identity_templates: true }],
-  ['a misplaced wildcard', { policy: grant('a/*/b') }],
-  ['a large text', { policy: generated }],
-  ['many wildcard segments', { policy: grant(`${'+/'.repeat(1000)}a`).repeat(9) }],
-])('refuses a policy with %s until the upgrade is finished', async (_, fields) => {
-  await expect(createMount(5).request('write', path, fields)).rejects.toThrow('needs a finished upgrade');
 });

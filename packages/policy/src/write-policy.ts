@@ -1,15 +1,14 @@
 import { readCounter } from '@lockstep/contract/counter';
 import { quoteTruncated } from './hcl.ts';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
-import { compilePolicy, type CompiledPolicy, countWildcardPathSegments, wildcardSyntax } from './compile.ts';
+import { compilePolicy, type CompiledPolicy, wildcardSyntax } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyCountStorageKey, policyStorageKey } from './keys.ts';
-import { policiesPerNamespaceMax, rulesPerWarningMax, version5PolicyLimits } from './limits.ts';
+import { policiesPerNamespaceMax, rulesPerWarningMax } from './limits.ts';
 import type { PolicySource } from './stored-policy.ts';
 
 /**
@@ -28,8 +27,6 @@ export function writePolicy(
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
   const { allowsSlashes } = request;
   const compiled = withFieldNameInErrors('policy', () => compilePolicy(text, request));
-  const feature = findVersion6Feature({ text, allowsSlashes }, compiled);
-  if (feature !== undefined) requireFactVersion(call, 6, feature);
   const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountStorageKey)) >= policiesPerNamespaceMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);
@@ -38,15 +35,6 @@ export function writePolicy(
     expects: isNew ? [{ kind: 'below', key: policyCountStorageKey, limit: policiesPerNamespaceMax }] : [],
     reply: compiled.literalWildcardRules.length === 0 ? {} : { warnings: [describeLiteralWildcards(compiled)] },
   };
-}
-
-/** Names a feature of the policy that nodes of the previous release cannot enforce. */
-function findVersion6Feature({ text, allowsSlashes }: PolicySource, compiled: CompiledPolicy): string | undefined {
-  if (allowsSlashes) return 'allow_slashes_in_identity_templates';
-  if (compiled.literalWildcardRules.length > 0) return 'a path with a literal "*" or "+"';
-  const { bytes, wildcardPathSegments } = version5PolicyLimits;
-  const isLarge = Buffer.byteLength(text) > bytes || countWildcardPathSegments(compiled.rules) > wildcardPathSegments;
-  return isLarge ? 'a policy of this size' : undefined;
 }
 
 function describeLiteralWildcards({ literalWildcardRules: rules }: CompiledPolicy): string {

@@ -3,7 +3,6 @@ import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import { unwrapRootKeyWithAutoSeal } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
-import { staticSealType } from './static/static-seal.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
 /** Returns the node's seals that also appear in the cluster's seal configuration, each with its wrapped root key. */
@@ -12,13 +11,7 @@ export function findLocalSealsUsedByCluster(
   localSeals: readonly AutoSeal[],
 ): readonly { readonly guarded: WrappedRootKey; readonly seal: AutoSeal }[] {
   return seals.flatMap((guarded) => {
-    const sameKind = localSeals.filter(({ kind }) => kind === guarded.kind);
-    // Earlier builds recorded a node's first static seal as `static`, whatever its configured name.
-    const mayBeMisnamed =
-      guarded.kind === staticSealType &&
-      guarded.name === staticSealType &&
-      !seals.some(({ name }) => name === sameKind[0]?.name);
-    const seal = sameKind.find(({ name }) => name === guarded.name) ?? (mayBeMisnamed ? sameKind[0] : undefined);
+    const seal = localSeals.find(({ kind, name }) => kind === guarded.kind && name === guarded.name);
     return seal === undefined ? [] : [{ guarded, seal }];
   });
 }

@@ -91,12 +91,6 @@ export const incomingSnapshotSpaceRatio = 1.1;
 /** Time without data after which a partly received snapshot is deleted. By then its sender has closed the view. */
 export const incomingSnapshotIdleTimeoutMs: number = 2 * viewStallTimeoutMs;
 
-/**
- * Time that an older build gets to install a snapshot, as a multiple of the time to read the view once. That build
- * downloads the whole file first, and installs it on its main thread.
- */
-export const fileInstallTimeFactor = 20;
-
 /** Time for which a node reports that a transfer lacked disk space. The leader retries twice within it. */
 export const spaceShortageReportMs = 25_000;
 

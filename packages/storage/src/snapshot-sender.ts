@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import type { OpenSnapshot, SnapshotRecipient } from '@lockstep/core/port';
-import { describeAsFile, needsSnapshotFile } from './file-transfer.ts';
 import type { StateView } from './state-view.ts';
 
 export interface SnapshotSenderOptions {
@@ -10,7 +9,6 @@ export interface SnapshotSenderOptions {
 }
 
 interface Outgoing {
-  /** Two views with the same bytes can have the same ID. */
   readonly id: string;
   readonly view: StateView;
   /** Size in bytes, once it is known. */
@@ -62,10 +60,9 @@ export class SnapshotSender {
 
   async #open(reader: SnapshotRecipient): Promise<OpenSnapshot> {
     const view = await this.#options.openView(`sending a snapshot to node ${reader.node}`);
-    const file = needsSnapshotFile(reader) ? await describeAsFile(view) : undefined;
     view.signal.throwIfAborted();
-    const id = file?.id ?? randomUUID();
-    const outgoing: Outgoing = { id, view, bytes: file?.bytes, isDone: false };
+    const id = randomUUID();
+    const outgoing: Outgoing = { id, view, bytes: undefined, isDone: false };
     this.#snapshots.add(outgoing);
     view.signal.addEventListener('abort', () => {
       this.#snapshots.delete(outgoing);

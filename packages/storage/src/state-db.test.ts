@@ -1,15 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { createHash, type KeyObject } from 'node:crypto';
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import type { KeyObject } from 'node:crypto';
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
@@ -78,8 +69,8 @@ const put = (state: StateDb, entries: Readonly<Record<string, string>>): void =>
   });
 const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =>
   new Promise((resolve) => call(resolve));
-const takeSnapshot = async (state: StateDb, supportedVersion = 6): Promise<SnapshotMeta> => {
-  const reader = { node: NodeId(2), supportedVersion };
+const takeSnapshot = async (state: StateDb): Promise<SnapshotMeta> => {
+  const reader = { node: NodeId(2) };
   const taken = await fromCallback<OpenSnapshot | undefined>((done) => state.sender.open(reader, done));
   const membership = {
     voters: [NodeId(1), NodeId(2)],
@@ -562,11 +553,11 @@ describe('on disk', () => {
 });
 
 describe('snapshots', () => {
-  const meta = async (state: StateDb, supportedVersion?: number): Promise<SnapshotMeta> => {
+  const meta = async (state: StateDb): Promise<SnapshotMeta> => {
     put(state, { a: 'one', big: 'x'.repeat(5000), index: '' });
     state.writeControl(LogIndex(1), Buffer.from('control'));
     put(state, { b: 'two' });
-    return takeSnapshot(state, supportedVersion);
+    return takeSnapshot(state);
   };
 
   it('transfer the state to a sealed, empty node', async () => {
@@ -688,19 +679,9 @@ describe('snapshots', () => {
     expect(await readChunk(state, 'first', 0)).toBeUndefined();
   });
 
-  it('have the ID and exact size of a file for a peer with an older build', async () => {
-    const [from, to] = [await open(createDirectory()), await open(createDirectory())];
-    const snapshot = await meta(from, 5);
-    const { bytes, totals } = await download(snapshot.id, from);
-    const hash = createHash('sha256').update(bytes.subarray(0, -32)).digest('hex');
-    expect([snapshot.id, [...totals]]).toEqual([`0000000000000002-${hash}`, [bytes.length]]);
-    await transferSnapshot(snapshot.id, from, to);
-    expect(await install(to, snapshot)).toBe(true);
-  });
-
   it('are refused without space, and deleted when the space runs out', async () => {
     const from = await open(createDirectory());
-    const snapshot = await meta(from, 5);
+    const snapshot = await meta(from);
     const [directory, diskBudget, failures] = [createDirectory(), new DiskBudget(1000), [] as string[]];
     const to = await open(directory, { diskBudget, onSnapshotFailure: (error) => failures.push(String(error)) });
     const first = { id: snapshot.id, offset: 0, ...(await readChunk(from, snapshot.id, 0))! };
@@ -748,7 +729,7 @@ describe('snapshots', () => {
 
   it('install atomically despite a crash at any step', async () => {
     const from = await open(createDirectory());
-    const snapshot = await meta(from, 5);
+    const snapshot = await meta(from);
     const directory = createDirectory();
     const first = await open(directory);
     put(first, { own: 'mine' });
@@ -776,9 +757,6 @@ describe('snapshots', () => {
       digest: undefined,
     };
     const build = (): Promise<void> => buildDatabase({ path: target, clusterId, chunks, metadata });
-    // An older build has left a snapshot file.
-    mkdirSync(join(directory, 'snapshots'));
-    writeFileSync(join(directory, 'snapshots', 'taking.new'), 'LKSS');
     // Crash while building the new database.
     const half = new Level<string, string>(target);
     await half.put('s/root/kv/own', 'half');

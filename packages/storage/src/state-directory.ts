@@ -81,8 +81,6 @@ export function getDatabaseDirectory(directory: string, number: number): string 
  */
 export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  // Builds before fact version 6 kept snapshot files here.
-  await rm(join(directory, 'snapshots'), { recursive: true, force: true });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
   const path = getDatabaseDirectory(directory, number);

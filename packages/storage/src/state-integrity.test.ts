@@ -302,7 +302,7 @@ const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =
   new Promise((resolve) => call(resolve));
 
 const openSnapshot = (state: StateDb): Promise<OpenSnapshot | undefined> =>
-  fromCallback((done) => state.sender.open({ node: NodeId(2), supportedVersion: 6 }, done));
+  fromCallback((done) => state.sender.open({ node: NodeId(2) }, done));
 
 async function takeSnapshot(state: StateDb): Promise<SnapshotMeta> {
   const taken = await openSnapshot(state);

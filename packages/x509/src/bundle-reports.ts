@@ -5,7 +5,6 @@ import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldValues, integerField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
@@ -76,7 +75,6 @@ export function writeBundleReport(
   { sequence, name }: FieldValues<typeof bundleReportFields>,
   currentSequence: number,
 ): Decision<BundleReportFact> {
-  requireFactVersion(call, 6, 'reporting a trust bundle');
   if (!/^[\w.-]*$/.test(name)) throw fieldError('name', 'may have only letters, digits, ".", "-" and "_"');
   if (sequence > currentSequence) throw fieldError('sequence', `must be at most ${currentSequence}, the current one`);
   const { now } = call;

@@ -89,8 +89,8 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
 }
 
 /**
- * Installs two copies of the release archive. The first is limited to an older fact version, to simulate the previous
- * release, and the machines start with it. Returns the folder of the second, unmodified copy.
+ * Installs two copies of the release archive. The machines start with the first. Returns the folder of the second, whose
+ * fact version is raised to simulate the next release.
  */
 async function install(site: TestInfrastructure, packages: string): Promise<string> {
   const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];
@@ -99,10 +99,10 @@ async function install(site: TestInfrastructure, packages: string): Promise<stri
     machine.installation = folder;
     await site.run(machine, `cd '${packages}'\n${readCodeBlocks('install.md', 'From the archive').join('')}`);
   }
-  const file = join(previous, 'node_modules/@lockstep/contract/src/fact-version.js');
+  const file = join(current, 'node_modules/@lockstep/contract/src/fact-version.js');
   const [text, declaration] = [readFileSync(file, 'utf8'), `newestFactVersion = ${newestFactVersion};`];
   assert(text.includes(declaration));
-  writeFileSync(file, text.replace(declaration, `newestFactVersion = ${newestFactVersion - 1};`));
+  writeFileSync(file, text.replace(declaration, `newestFactVersion = ${newestFactVersion + 1};`));
   for (const one of site.machines) one.installation = previous;
   return current;
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { builds } from './builds.ts';
 
 /** Together the secrets need several entries of an archive. */
 const secretCount = 8;
@@ -8,18 +9,17 @@ const filler = 'x'.repeat(300_000);
 
 /** Checks that a snapshot from the middle of an upgrade can be restored by both builds, and a later one by neither. */
 export async function restoreAcrossBuilds(options: {
-  readonly oldProgram: string;
   readonly directory: string;
   readonly report: (line: string) => void;
 }): Promise<void> {
-  const { oldProgram, directory, report } = options;
-  await using cluster = await TestCluster.start({ directory, nodes: 2, hasKv: true, program: oldProgram });
+  const { directory, report } = options;
+  await using cluster = await TestCluster.start({ directory, nodes: 2, hasKv: true });
   const [first, second] = cluster.nodes;
   assert(first !== undefined && second !== undefined);
   for (let i = 0; i < secretCount; i++) await write(cluster, `filler/${i}`, filler);
   await write(cluster, 'a', 'saved');
   const savedByOld = await save(cluster, first);
-  await restart(cluster, first, undefined);
+  await restart(cluster, first, 'new');
   const savedByNew = await save(cluster, first);
   for (const leader of [second, first]) {
     await makeLeader(cluster, leader);
@@ -28,19 +28,19 @@ export async function restoreAcrossBuilds(options: {
   report('a cluster of both builds restored the snapshots of both, under a leader of each');
   const refusal = await upload(cluster, await saveAtNewestVersion(), '-force');
   assert.match(await refusal.text(), /run an older version: node-2;/);
-  await restart(cluster, first, oldProgram);
+  await restart(cluster, first, 'old');
   await restore(cluster, savedByNew);
   report('a reverted cluster restored a snapshot of the new build');
 }
 
 async function saveAtNewestVersion(): Promise<ArrayBuffer> {
-  await using cluster = await TestCluster.start({ hasKv: true });
+  await using cluster = await TestCluster.start({ hasKv: true, ...builds.new });
   return await save(cluster, cluster.first);
 }
 
-async function restart(cluster: TestCluster, node: TestNode, program: string | undefined): Promise<void> {
+async function restart(cluster: TestCluster, node: TestNode, build: keyof typeof builds): Promise<void> {
   await node.process.stop();
-  await node.open({ program });
+  await node.open(builds[build]);
   for (const member of cluster.nodes) await member.waitUntilReady();
 }
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
-import { diagnoseAcrossBuilds } from './diagnose-builds.ts';
 import { exerciseEngines } from './use-engines.ts';
 import { exerciseNamespaces } from './use-namespaces.ts';
 import { WriteWorkload } from './write-load.ts';
+import { builds } from './builds.ts';
 
 /**
  * Number of writes per node to wait for before an upgrade check. The writes take at least three seconds, enough for the
@@ -14,8 +14,6 @@ import { WriteWorkload } from './write-load.ts';
 const writesForReports = 150;
 
 interface UpgradeOptions {
-  /** Server entry point of the previous build. */
-  readonly oldProgram: string;
   readonly directory: string;
   readonly report: (line: string) => void;
 }
@@ -27,8 +25,8 @@ interface Run extends UpgradeOptions {
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
 export async function runUpgrade(options: UpgradeOptions): Promise<void> {
-  const { oldProgram: program, directory, report } = options;
-  await using cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, program });
+  const { directory, report } = options;
+  await using cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true });
   const load = new WriteWorkload(cluster.nodes);
   const run = { ...options, cluster, load };
   try {
@@ -60,7 +58,6 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   assert.equal(await recordsNewFacts(first), false);
   await load.progress(writesForReports);
   assert.match((await first.call('POST', 'sys/cluster/upgrade', { body: {} })).text, /node-3 .* update it/);
-  await diagnoseAcrossBuilds(cluster, { current: first, previous: last });
   await replace(run, last, { by: 'stop', build: 'new' });
   report('downgrading');
   for (const node of cluster.nodes) await replace(run, node, { by: 'stop', build: 'old' });
@@ -72,7 +69,7 @@ async function replace(
   how: { readonly by: 'stop' | 'kill'; readonly build: 'old' | 'new' },
 ): Promise<void> {
   await node.process[how.by]();
-  await node.open({ program: how.build === 'old' ? run.oldProgram : undefined });
+  await node.open(builds[how.build]);
   await node.waitUntilReady();
   await run.load.progress();
   requireHealthy(run.cluster);
@@ -90,9 +87,9 @@ function requireHealthy({ nodes }: TestCluster): void {
   }
 }
 
-/** Returns whether a node of the new build accepts a default namespace quota, which requires fact version 6. */
+/** Returns whether a node of the new build mounts the engine that this build adds. */
 async function recordsNewFacts(node: TestNode): Promise<boolean> {
-  const { status, text } = await node.call('POST', 'sys/quotas/namespace-defaults', { body: { max_tokens: 2_000 } });
+  const { status, text } = await node.call('POST', 'sys/mounts/tomorrow', { body: { type: 'tomorrow' } });
   if (status < 300) return true;
   assert.match(text, /upgrade finish/);
   return false;
@@ -110,7 +107,7 @@ async function finish({ cluster, load, report }: Run): Promise<void> {
 
 async function startOutdated(run: Run, node: TestNode): Promise<void> {
   await node.process.stop();
-  await node.open({ program: run.oldProgram });
+  await node.open(builds.old);
   assert.equal(await node.waitForExit(), exitCodeOutdatedBuild);
   run.report(`the old build exits with ${exitCodeOutdatedBuild} on ${node.name}`);
   await replace(run, node, { by: 'stop', build: 'new' });

@@ -3,22 +3,23 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { builds } from './builds.ts';
 
 /** Together the secrets need several chunks of a transfer, and several blocks of a view. */
 const secretCount = 12;
 const value = 'x'.repeat(200_000);
 
 /** Checks that joins and repairs work between the two builds, in both directions. */
-export async function transferSnapshots(oldProgram: string, report: (line: string) => void): Promise<void> {
+export async function transferSnapshots(report: (line: string) => void): Promise<void> {
   await using cluster = await TestCluster.create({ nodes: 0 });
-  const first = await cluster.bootstrap('node-1', { program: oldProgram });
+  const first = await cluster.bootstrap('node-1');
   await first.data('POST', 'sys/mounts/secret', { type: 'kv' });
   for (let i = 0; i < secretCount; i++) await first.data('POST', `secret/${i}`, { value });
-  await joinThenRepair(await cluster.createNode('node-2'), first);
+  await joinThenRepair(await cluster.createNode('node-2', builds.new), first);
   report('a node of the new build joined and was repaired with snapshots of the old build');
   await first.process.stop();
-  await first.start({ program: undefined });
-  await joinThenRepair(await cluster.createNode('node-3', { program: oldProgram }), first);
+  await first.start(builds.new);
+  await joinThenRepair(await cluster.createNode('node-3'), first);
   report('a node of the old build joined and was repaired with snapshots of the new build');
   for (const { logged } of cluster.nodes) assert.doesNotMatch(logged, /snapshot-failed|state-differs/);
 }

@@ -4,7 +4,6 @@ import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
-import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { NamespaceClient, rule } from './reports.fixture.ts';
 
@@ -35,18 +34,6 @@ async function listImpact(api: NamespaceClient, path: string, fields?: JsonField
   const uses = impacted.items.map((use) => `${use.outcome} ${use.caller.name} ${use.display_path}`);
   return [...uses.sort(), ...unevaluated.map(() => 'unevaluated')];
 }
-
-test('the default period has a gap soon after an upgrade', async () => {
-  const old = await openRestoreTestNode();
-  onTestFinished(old.close);
-  await old.ask({ operation: 'write', path: 'sys/cluster/upgrade' });
-  expect((await old.ask({ operation: 'read', path: 'sys/access/unused' })).data).toMatchObject({
-    evidence: { is_complete: false },
-    unused: { policy: { items: [{ name: 'reader', status: 'not-recorded' }] } },
-  });
-  const tightened = await old.ask({ operation: 'read', path: 'sys/access/tighten', data: { policy: 'reader' } });
-  expect(tightened.data).toMatchObject({ evidence: { is_complete: false } });
-});
 
 test('destroying an old version concerns only the readers without a later one', async () => {
   const api = await createTenant('versions');

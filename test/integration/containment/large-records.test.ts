@@ -28,7 +28,6 @@ const record = (facts: readonly FactRecord[]) =>
 const readStatus = async (principal: string) => (await write('sys/containment/status', { principal })).data;
 const flushMembers = createUseFlush(runtime, node.consensus);
 const scan = () => new ContainmentScanner({ runtime, flushMembers, signal: new AbortController().signal }).run();
-await write('sys/cluster/upgrade');
 const { factVersion } = runtime;
 
 async function mountPki(path: string): Promise<MountId> {

@@ -30,7 +30,6 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
       await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
     }
   };
-  await write('sys/cluster/upgrade');
   await write('sys/namespaces/limited');
   const snapshot = await save();
   await fill('peer', 9_999);

@@ -12,6 +12,7 @@ import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { findHost, HostMachine, invite, prepareForServices, requireToken } from './enrolled-host.fixture.ts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const node = await startTestNode();
 const isValid = async (token: string): Promise<boolean> =>
@@ -186,7 +187,7 @@ describe('removal and containment', () => {
     const retirement = { principal: links.at(-1)?.principal ?? '', tenant: 'root', retiredMs: 1 };
     const fact = tokenFacts.encode({ type: 'principalRetired', ...retirement, expiresMs: Date.now() + 86_400_000 });
     const lost = {
-      facts: [{ mount: clusterMounts.token, factVersion: 8, fact }],
+      facts: [{ mount: clusterMounts.token, factVersion: newestFactVersion, fact }],
       expects: [],
       idempotency: undefined,
       restoredIndex: 0,

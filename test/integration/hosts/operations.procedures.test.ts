@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { Client } from '../containment/fleet.fixture.ts';
 import { findHost, HostMachine, invite, prepareForServices } from './enrolled-host.fixture.ts';
 
@@ -10,15 +9,6 @@ async function startPreparedNode(): Promise<Client> {
   await prepareForServices(node);
   return new Client({ node });
 }
-
-test('an invitation needs a finished upgrade', async () => {
-  const old = await openRestoreTestNode();
-  onTestFinished(old.close);
-  const write = (path: string, data = {}) => old.ask({ operation: 'write', path, data });
-  await expect(write('sys/hosts/groups/web/invite', { name: 'web-1' })).rejects.toThrow('upgrade finish');
-  await write('sys/cluster/upgrade');
-  expect((await write('sys/hosts/groups/web/invite', { name: 'web-1' })).data).toMatchObject({ name: 'web-1' });
-});
 
 test('a restore undoes a removal, keeps a containment, and revives no invitation', async () => {
   const root = await startPreparedNode();

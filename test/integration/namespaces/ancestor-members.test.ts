@@ -37,7 +37,7 @@ describe("a tenant's MFA enforcement on a group", () => {
       identity_group_ids: [groupId],
     });
 
-  /** Stores an enforcement without validation, as an earlier build or a concurrent request can. */
+  /** Stores an enforcement without validation, as a concurrent request can. */
   async function storeEnforcement(groupId: string): Promise<void> {
     const mount = getNamespaceMounts(NamespaceId(String(await root.read('data.id', 'sys/namespaces/team')))).identity;
     const targets = { mountAccessors: [], mountTypes: [], entityIds: [], groupIds: [groupId] };

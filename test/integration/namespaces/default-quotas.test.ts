@@ -1,11 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { playRecording } from '../../support/play-recording.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { Session } from './tenants.fixture.ts';
 
 const path = 'sys/quotas/namespace-defaults';
@@ -69,17 +64,4 @@ it('keeps omitted fields, and rejects empty and invalid ones', async () => {
     max_namespaces: 0,
     max_storage_bytes: 0,
   });
-});
-
-it('refuses defaults before fact version 6', async () => {
-  await using opened = new AsyncDisposableStack();
-  const folder = oldestRecording;
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-default-quotas-'));
-  opened.defer(() => rmSync(directory, { recursive: true }));
-  const old = await playRecording(folder, { directory, from: 'the first entry' });
-  opened.defer(() => old.close());
-  const token = readRecording(folder).rootToken;
-  expect(old.runtime.factVersion).toBe(5);
-  for (const operation of ['write', 'delete'] as const)
-    await expect(old.send({ operation, path, token })).rejects.toThrow('lockstep upgrade finish');
 });

@@ -91,7 +91,6 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
     { type: 'journalStarted', mount: 'fourth/', id: 'second' },
     { type: 'writeJournaled', mount: 'fourth/', path: 'data/b' },
     { type: 'sourceVaultUsed', kind: 'request', mount: 'fourth/', operation: 'read', remoteAddress: '::1', timeMs: 1 },
-    { type: 'stateTrackingStarted' },
     { type: 'mountStateSet', paths: ['first/', 'third/'], state: 'switched' },
     { type: 'mountStateSet', paths: ['first/'], state: '' },
   ];

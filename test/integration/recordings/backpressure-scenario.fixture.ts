@@ -1,6 +1,7 @@
 import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { internalMountId } from '@lockstep/storage/mounts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const facts: readonly HostFact[] = [
   { type: 'issuanceLimitSet', group: 'kept/', allowance: 5, untilMs: 1 },
@@ -13,6 +14,6 @@ const facts: readonly HostFact[] = [
 /** Sets two issuance limits, counts a credential against each, and removes one. */
 export const issuanceLimitScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
   mount: internalMountId,
-  factVersion: 5,
+  factVersion: newestFactVersion,
   fact: hostFacts.encode(fact),
 }));

@@ -8,6 +8,7 @@ import {
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Link } from '@lockstep/contract/provenance.generated';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const item = { ...containmentItemCodec.initial, id: 'item', kind: 'change', namespace: 'root', path: 'sys/policy/a' };
 const containment = {
@@ -33,7 +34,7 @@ const facts: readonly TokenFact[] = [
 /** Every fact about containments. They are built directly, because a recording has no leader jobs. */
 export const containmentScenarioFacts: readonly FactRecord[] = facts.map((fact) => ({
   mount: clusterMounts.token,
-  factVersion: 7,
+  factVersion: newestFactVersion,
   fact: tokenFacts.encode(fact),
 }));
 

@@ -1,6 +1,6 @@
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { serviceFactVersion as factVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion as factVersion } from '@lockstep/contract/fact-version';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts as mounts } from '@lockstep/storage/mounts';
 import { links } from './containment-scenario.fixture.ts';

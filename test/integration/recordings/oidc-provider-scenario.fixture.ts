@@ -1,5 +1,5 @@
 import { type IdentityFact, identityFacts, oidcGrantCodec } from '@lockstep/auth/identity/facts.generated';
-import { oidcProviderFactVersion as factVersion } from '@lockstep/auth/identity/provider/limits';
+import { newestFactVersion as factVersion } from '@lockstep/contract/fact-version';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';

@@ -28,7 +28,7 @@ const membership: Membership = {
   autoLeave: false,
 };
 
-/** Runs the scenario with the current build and writes the recording to `folder`, which must not exist. */
+/** Runs the scenario with the current build and writes the recording to `folder`. */
 export async function createRecording(folder: string, name: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-record-'));
   try {

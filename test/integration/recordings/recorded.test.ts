@@ -55,16 +55,11 @@ async function expectRecordedResponses(node: RecordReplayNode, folder: string): 
   for (const { asked: request, data } of responses) {
     const reply = await node.send({ ...request, token: rootToken });
     // Later versions may return additional fields.
-    expect({ asked: request, data: trimPem(request, reply.data) }).toMatchObject({
+    expect({ asked: request, data: reply.data }).toMatchObject({
       asked: request,
-      data: trimPem(request, data),
+      data,
     });
   }
-}
-
-/** Removes the final newline of an issuer's certificates, which the builds of fact version 5 omitted. */
-function trimPem<Data>({ path }: { readonly path: string }, data: Data): Data {
-  return path.includes('/issuer/') ? JSON.parse(JSON.stringify(data).replaceAll('-----\\n"', '-----"')) : data;
 }
 
 describe.each(names)('recording %s', (name) => {

@@ -3,8 +3,11 @@ import { issuanceCountStorageKey } from '@lockstep/server/apply/issuance-limits'
 import { hashKey } from '@lockstep/server/apply/reservations';
 import type { Transaction } from '@lockstep/server/apply/transaction';
 import { internalMountId as mount } from '@lockstep/storage/mounts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
-const encode = (fact: HostFact): Transaction['facts'] => [{ mount, factVersion: 9, fact: hostFacts.encode(fact) }];
+const encode = (fact: HostFact): Transaction['facts'] => [
+  { mount, factVersion: newestFactVersion, fact: hostFacts.encode(fact) },
+];
 const reservation = { type: 'keysReserved', holder: 'queue', tenant: 'root' } as const;
 const facts = encode({ type: 'issuanceCounted', group: 'kept/' });
 

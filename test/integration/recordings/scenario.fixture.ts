@@ -46,6 +46,7 @@ import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
 import { reservationScenario } from './reservation-scenario.fixture.ts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -74,7 +75,13 @@ export class BackwardCompatibilityScenario {
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     await this.#recordFacts({
-      facts: [{ mount: rootNamespaceMounts.system, factVersion: 5, fact: encodeFactVersionUpgrade(5) }],
+      facts: [
+        {
+          mount: rootNamespaceMounts.system,
+          factVersion: newestFactVersion,
+          fact: encodeFactVersionUpgrade(newestFactVersion),
+        },
+      ],
     });
     await this.#recordMembership();
     await this.#recordPolicies();
@@ -90,7 +97,9 @@ export class BackwardCompatibilityScenario {
     await this.#recordIssuers();
     await this.#recordTokens();
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
-      this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 5, fact })) });
+      this.#recordFacts({
+        facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: newestFactVersion, fact })),
+      });
     await runLoginScenario((request) => this.#send(request), record);
     // The restore has paused revocations, which an engine's scenario may need.
     await this.#write('sys/leases/resume', {});
@@ -103,7 +112,8 @@ export class BackwardCompatibilityScenario {
     await runRawImportScenario((request) => this.#send(request));
     await runAccessScenario({
       send: (request) => this.#send(request),
-      record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),
+      record: (mount, facts) =>
+        this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: newestFactVersion, fact })) }),
       mountId: (path) => this.#mountId(path),
       certificate: testCaCertificatePem,
     });
@@ -120,7 +130,8 @@ export class BackwardCompatibilityScenario {
     await this.#recordFacts({ facts: serviceScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),
-      record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),
+      record: (mount, facts) =>
+        this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: newestFactVersion, fact })) }),
     });
     await this.#recordIdempotentWrites();
     await this.#recordConflicts();
@@ -202,7 +213,7 @@ export class BackwardCompatibilityScenario {
     await this.#recordFacts({
       facts: facts.map((fact) => ({
         mount: rootNamespaceMounts.system,
-        factVersion: 5,
+        factVersion: newestFactVersion,
         fact: systemFacts.encode(fact),
       })),
     });
@@ -295,7 +306,7 @@ export class BackwardCompatibilityScenario {
     await this.#write('pki/tidy', { tidy_cert_store: true });
     const mount = this.#mountId('pki/issue');
     await this.#recordFacts({
-      facts: acmeScenarioFacts.map((fact) => ({ mount, factVersion: 5, fact: pkiFacts.encode(fact) })),
+      facts: acmeScenarioFacts.map((fact) => ({ mount, factVersion: newestFactVersion, fact: pkiFacts.encode(fact) })),
     });
   }
 
@@ -325,7 +336,11 @@ export class BackwardCompatibilityScenario {
   /** Appends transactions whose preconditions fail, so that the log contains entries with no effect. */
   async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
-    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 5, fact: encodeFactVersionUpgrade(5) };
+    const fact: FactRecord = {
+      mount: rootNamespaceMounts.system,
+      factVersion: newestFactVersion,
+      fact: encodeFactVersionUpgrade(newestFactVersion),
+    };
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'absent', mount, key: 'config' }] });
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'unchanged', mount, key: 'config', version: 1 }] });
   }

@@ -1,6 +1,7 @@
 import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const derived = [{ mount: 'recorded', path: 'roles/service-kept', copyJson: '{"ttl":60}' }];
 const links = [{ principal: ':e:recorded', timeMs: 2, isHandedOver: true, series: '' }];
@@ -45,6 +46,6 @@ const ownerFacts: readonly ServiceFact[] = [
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
 export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts].map((fact) => ({
   mount: rootNamespaceMounts.service,
-  factVersion: ownerFacts.includes(fact) ? 9 : 8,
+  factVersion: newestFactVersion,
   fact: serviceFacts.encode(fact),
 }));

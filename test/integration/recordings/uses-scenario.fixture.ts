@@ -2,6 +2,7 @@ import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { toUsesFactRecord } from '@lockstep/server/apply/inventory/engine';
 import { storedUseCodec, useCallerCodec, type UsesFact } from '@lockstep/server/apply/inventory/facts.generated';
 import { useKey } from '@lockstep/server/apply/inventory/keys';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const caller = { ...useCallerCodec.initial, id: 'web', namespace: 'team', policies: ['reader'], login: 'web' };
 const use = { ...storedUseCodec.initial, namespace: 'team', mount: 'kv', path: 'a/1', capability: 'read', lastMs: 1 };
@@ -17,4 +18,4 @@ const facts: readonly UsesFact[] = [
 ];
 
 /** Every fact type of the access inventory, except the one that initializes a cluster. */
-export const usesScenarioFacts: readonly FactRecord[] = facts.map((fact) => toUsesFactRecord(7, fact));
+export const usesScenarioFacts: readonly FactRecord[] = facts.map((fact) => toUsesFactRecord(newestFactVersion, fact));

@@ -2,7 +2,6 @@ import { generateKeyPairSync, sign } from 'node:crypto';
 import { pendingLoginsPerEntityMax } from '@lockstep/auth/identity/mfa/limits';
 import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
-import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { hostFacts } from '@lockstep/server/apply/facts.generated';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -93,23 +92,7 @@ async function createJwtUser() {
   return { logIn, readIdentity, validate: await enroll(auth?.entityId) };
 }
 
-describe('at fact version 5', () => {
-  test('a login in two requests is refused only if it would change groups', async () => {
-    expect(node.runtime.factVersion).toBe(5);
-    const { logIn, readIdentity, validate } = await createJwtUser();
-    await expect(logIn({ groups: ['admins'] })).rejects.toThrow('lockstep upgrade finish');
-    expect(await readIdentity()).toEqual({ policies: ['staff'], team: 'old' });
-    expect((await validate(await logIn())).auth?.identityPolicies).toEqual(['staff']);
-  });
-});
-
 describe('a login that awaits MFA', () => {
-  beforeAll(async () => {
-    const fact = systemFacts.encode({ type: 'factVersionRaised', version: 6 });
-    const facts = [{ mount: rootNamespaceMounts.system, factVersion: 5, fact }];
-    await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
-  });
-
   test('changes groups and alias metadata only when it is complete', async () => {
     const { logIn, readIdentity, validate } = await createJwtUser();
     const pending = await logIn({ groups: ['admins'], team: 'new' });

@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import {
@@ -205,12 +204,6 @@ describe('a refused write', () => {
     expect(await listServiceObjects(admin)).toEqual(before);
     await team.send('DELETE', 'sys/services/shop-cart');
     expect(await listServiceObjects(admin)).toEqual([]);
-  });
-
-  test('names the unfinished upgrade', async () => {
-    const old = await openRestoreTestNode();
-    onTestFinished(old.close);
-    await expect(old.ask({ operation: 'write', path, data: orders })).rejects.toThrow('upgrade finish');
   });
 });
 

@@ -12,6 +12,7 @@ import { decodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 test('the cluster CA survives a forced restore, a restart before the unseal and a forged file', async ({
   onTestFinished,
@@ -53,7 +54,7 @@ test('the cluster CA survives a forced restore, a restart before the unseal and 
   await target.stop();
   const ca = await generateClusterCa({ clusterId: 'attacker', random: randomBytes, nowMs: Date.now() });
   const fact = systemFacts.encode({ type: 'clusterCaCreated', ...ca });
-  const facts = [{ mount: rootNamespaceMounts.system, factVersion: 5, fact }];
+  const facts = [{ mount: rootNamespaceMounts.system, factVersion: newestFactVersion, fact }];
   writeFileSync(file, encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex: 0 }));
   await target.open();
   await target.call('PUT', 'sys/unseal', unseal);

@@ -16,6 +16,7 @@ import {
   SavedSnapshotParser,
   encodeSavedSnapshotHeader,
   sha256,
+  encodeSavedSnapshotTotals,
 } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { policyFacts } from '@lockstep/policy/facts.generated';
@@ -23,7 +24,6 @@ import { verifySnapshotWithShares } from '@lockstep/storage/snapshot-archive/ver
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
-import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { openRestoreTestNode, recordedClusterId, type RestoreTestNode } from '../../support/restoring-node.fixture.ts';
@@ -47,18 +47,21 @@ function readHeader(file: Uint8Array): SavedSnapshot {
 /** Returns the file with a modified header and a recomputed checksum. */
 function withHeader(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
   const saved = readHeader(file);
-  const chunks = file.subarray(encodeSavedSnapshotHeader(saved, 1).length, -32);
-  const body = Buffer.concat([encodeSavedSnapshotHeader({ ...saved, ...change }, 1), chunks]);
+  const chunks = file.subarray(9 + file.readUInt32BE(5), -32);
+  const body = Buffer.concat([encodeSavedSnapshotHeader({ ...saved, ...change }), chunks]);
   return Buffer.concat([body, sha256(body)]);
 }
 
 /** Builds a complete snapshot file, encrypted with the given cipher. */
 function buildEncryptedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
-  const head = encodeSavedSnapshotHeader({ ...saved, bytes: snapshot.length }, 1);
-  const sealed = sealer.startBatch().seal(buildChunkAssociatedData(sha256(head), 0, true), snapshot);
+  const head = encodeSavedSnapshotHeader(saved);
+  const sealed = sealer.startBatch().seal(buildChunkAssociatedData(sha256(head), 0, false), snapshot);
+  const totals = encodeSavedSnapshotTotals({ ...saved, bytes: snapshot.length });
+  const endData = Buffer.concat([buildChunkAssociatedData(sha256(head), 1, true), totals]);
+  const end = sealer.startBatch().seal(endData, new Uint8Array(0));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(sealed.length);
-  const body = Buffer.concat([head, length, sealed, Buffer.alloc(4)]);
+  const body = Buffer.concat([head, length, sealed, Buffer.alloc(4), totals, end]);
   return Buffer.concat([body, createHash('sha256').update(body).digest()]);
 }
 
@@ -96,7 +99,7 @@ describe('a restore is rejected without changes', () => {
       () => Buffer.from('PK something'),
       { code: 'invalid-input', message: /not a saved snapshot/ },
     ],
-    ['for an unknown format version', (file) => flipBit(file, 4), { code: 'invalid-input', message: /has format 0/ }],
+    ['for an unknown format version', (file) => flipBit(file, 4), { code: 'invalid-input', message: /has format 3/ }],
     [
       'for a newer fact version',
       (file) => withHeader(file, { factVersion: newestFactVersion + 1, program: '9.0.0' }),
@@ -108,12 +111,12 @@ describe('a restore is rejected without changes', () => {
     [
       'for an older fact version than this build supports',
       (file) => withHeader(file, { factVersion: oldestFactVersion - 1 }),
-      { code: 'failed-precondition', message: /uses fact version 4.*restore it on a cluster of build 827e6a6b/ },
+      { code: 'failed-precondition', message: /uses fact version \d+.*restore it with the build that saved it/ },
     ],
     [
       "for another cluster's file",
       (file) => withHeader(file, { clusterId: 'other' }),
-      { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v12: restore it by force/ },
+      { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v\d+: restore it by force/ },
     ],
     [
       'for a modified header with a valid checksum',
@@ -200,36 +203,31 @@ describe('a restore is rejected without changes', () => {
     expect(diskBudget.reservedBytes).toBe(0);
   });
 
-  test.each([oldestFactVersion, newestFactVersion])(
-    'for a file of fact version %i that is cut at any boundary, even with a new end and checksum',
-    async (factVersion) => {
-      const { ask, save, restore } = await open();
-      const data = { data: { blob: 'x'.repeat(savedSnapshotChunkBytes / 2) } };
-      for (const name of 'abcd') await ask({ operation: 'write', path: `secret/data/${name}`, data });
-      const file = await save(factVersion);
-      const chunkStarts = [9 + file.readUInt32BE(5)];
-      for (let at = chunkStarts[0]!; file.readUInt32BE(at) > 0; chunkStarts.push(at)) at += 4 + file.readUInt32BE(at);
-      const end = chunkStarts.at(-1)!;
-      expect(chunkStarts.length).toBeGreaterThan(3);
-      const before = await captureState(restoring);
-      const trailer = [end + 12, end + 20, end + 52, file.length - 32, file.length - 1].filter(
-        (at) => at < file.length,
-      );
-      for (const cut of [4, 5, 9, ...chunkStarts.flatMap((at) => [at, at + 4]), ...trailer])
-        await expect(restore(file.subarray(0, cut)), `cut at ${cut}`).rejects.toThrow('the file is truncated');
-      for (const [chunks, cut] of chunkStarts.slice(0, -1).entries()) {
-        const body = Buffer.concat([file.subarray(0, cut), file.subarray(end, -32)]);
-        if (file[4] === 2) body.writeBigUInt64BE(BigInt(chunks * savedSnapshotChunkBytes), cut + 4);
-        await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/header declares|was modified/);
-      }
-      expect(await captureState(restoring)).toEqual(before);
-      await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion } });
-    },
-  );
+  test('for a file that is cut at any boundary, even with a new end and checksum', async () => {
+    const { ask, save, restore } = await open();
+    const data = { data: { blob: 'x'.repeat(savedSnapshotChunkBytes / 2) } };
+    for (const name of 'abcd') await ask({ operation: 'write', path: `secret/data/${name}`, data });
+    const file = await save();
+    const chunkStarts = [9 + file.readUInt32BE(5)];
+    for (let at = chunkStarts[0]!; file.readUInt32BE(at) > 0; chunkStarts.push(at)) at += 4 + file.readUInt32BE(at);
+    const end = chunkStarts.at(-1)!;
+    expect(chunkStarts.length).toBeGreaterThan(3);
+    const before = await captureState(restoring);
+    const trailer = [end + 12, end + 20, end + 52, file.length - 32, file.length - 1].filter((at) => at < file.length);
+    for (const cut of [4, 5, 9, ...chunkStarts.flatMap((at) => [at, at + 4]), ...trailer])
+      await expect(restore(file.subarray(0, cut)), `cut at ${cut}`).rejects.toThrow('the file is truncated');
+    for (const [chunks, cut] of chunkStarts.slice(0, -1).entries()) {
+      const body = Buffer.concat([file.subarray(0, cut), file.subarray(end, -32)]);
+      body.writeBigUInt64BE(BigInt(chunks * savedSnapshotChunkBytes), cut + 4);
+      await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/was modified/);
+    }
+    expect(await captureState(restoring)).toEqual(before);
+    await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion: oldestFactVersion } });
+  });
 
   test('for a modified record count in the trailer', async () => {
     const { save, restore } = await open();
-    const file = await save(newestFactVersion);
+    const file = await save();
     const records = Buffer.alloc(8);
     records.writeBigUInt64BE(BigInt(readHeader(file).records));
     const body = flipBit(file, file.lastIndexOf(records) + 7).subarray(0, -32);
@@ -385,10 +383,9 @@ describe('a restore', () => {
     // A cluster whose data is all in namespaces is not a new cluster either.
     const { runtime } = node;
     const { mounts } = readMountTable(runtime.state(rootNamespaceMounts.system));
-    const facts = [
-      encodeFactVersionUpgrade(newestFactVersion),
-      ...mounts.map(({ id }) => systemFacts.encode({ type: 'mountDisabled', id })),
-    ].map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: oldestFactVersion, fact }));
+    const facts = mounts
+      .map(({ id }) => systemFacts.encode({ type: 'mountDisabled', id }))
+      .map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: oldestFactVersion, fact }));
     await runtime.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
     await ask({ operation: 'write', path: 'sys/namespaces/team' });
     await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);

@@ -2,7 +2,6 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { inspectSnapshotStream } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { afterEach, expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
@@ -19,10 +18,10 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-async function openSaver(factVersion?: number): Promise<SnapshotSaver> {
+async function openSaver(): Promise<SnapshotSaver> {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-saver-'));
   node = await playRecording(oldestRecording, { directory, from: 'the first entry' });
-  return createTestSnapshotSaver(node, factVersion);
+  return createTestSnapshotSaver(node);
 }
 
 test('limits concurrent saves, and closing a stream twice frees only one slot', async () => {
@@ -40,11 +39,8 @@ test('limits concurrent saves, and closing a stream twice frees only one slot', 
   for (const stream of streams) await stream.close();
 });
 
-test.each([
-  [oldestFactVersion, 1],
-  [newestFactVersion, 2],
-])('at fact version %i, saves format %i of the state at its start, despite later writes', async (version, format) => {
-  const saver = await openSaver(version);
+test('saves the state at its start, despite later writes', async () => {
+  const saver = await openSaver();
   const { appliedIndex } = node.state;
   const { chunks, close } = await saver.save();
   const { rootToken: token } = readRecording(oldestRecording);
@@ -55,14 +51,14 @@ test.each([
   }
   await close();
   const view = await inspectSnapshotStream(Readable.from(pieces));
-  expect(view).toMatchObject({ format, index: appliedIndex, term: node.consensus.termAt(appliedIndex) });
+  expect(view).toMatchObject({ format: 2, index: appliedIndex, term: node.consensus.termAt(appliedIndex) });
   expect(view.snapshotId).toMatch(new RegExp(`^0+${appliedIndex}-[0-9a-f]{64}$`));
   expect(view.records).toBeGreaterThan(10);
   expect(readdirSync(join(directory, 'state'), { recursive: true }).join()).not.toMatch(/\.snap/);
 });
 
 test('a save does not continue after the node is sealed and unsealed, because the keys may differ', async () => {
-  const { chunks, close } = await (await openSaver(newestFactVersion)).save();
+  const { chunks, close } = await (await openSaver()).save();
   node.sealController.sealManually();
   node.sealController.allowAutoUnseal();
   await node.sealController.autoUnseal(new AbortController().signal);

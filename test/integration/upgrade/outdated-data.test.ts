@@ -13,8 +13,8 @@ import {
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import { readRecording } from '../../support/recording.fixture.ts';
 
-/** A log and a snapshot that a build of fact version 1 wrote. */
-const folder = join(import.meta.dirname, 'testdata/fact-version-1');
+/** A log and a snapshot that a build of fact version 9 wrote. */
+const folder = join(import.meta.dirname, 'testdata/fact-version-9');
 
 async function expectRefusal(from: LogReplayStartPoint): Promise<RecordReplayNode> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-outdated-'));
@@ -24,7 +24,7 @@ async function expectRefusal(from: LogReplayStartPoint): Promise<RecordReplayNod
   const node = await playRecording(folder, { directory, from, fatalErrors });
   onTestFinished(() => node.close());
   expect(describeStartFailure(fatalErrors[0])).toEqual({
-    message: expect.stringMatching(/uses fact version 1.*with build 827e6a6b, run lockstep upgrade finish/),
+    message: expect.stringMatching(/uses fact version 9.*nothing was changed/),
     exitCode: exitCodeOutdatedBuild,
   });
   return node;

@@ -65,10 +65,14 @@ test('the new engine works on every node after the upgrade is finished', async (
   await restart(nodeAt(1), newer);
   await restart(nodeAt(2), newer);
   await waitForBlocker('');
+  const dryRun = await nodeAt(0).data('POST', 'sys/cluster/upgrade', { dry_run: true });
+  expect(dryRun).toMatchObject({ fact_version: newestFactVersion, can_finish: true });
   expect(await runUpgradeCommand('status')).toContain('Until then you can downgrade');
-  expect(await runUpgradeCommand('finish')).toContain(
-    `uses fact version ${newestFactVersion + 1}. No upgrade is pending`,
-  );
+  // The command is idempotent.
+  for (let count = 0; count < 2; count++)
+    expect(await runUpgradeCommand('finish')).toContain(
+      `uses fact version ${newestFactVersion + 1}. No upgrade is pending`,
+    );
   const enabled = await nodeAt(0).call('POST', 'sys/mounts/tomorrow', { body: { type: 'tomorrow' } });
   expect([enabled.status, enabled.text]).toEqual([204, '']);
   expect(await readOrWriteWord(nodeAt(1), 'hello')).toBe(204);

@@ -1,13 +1,8 @@
-import { mkdtempDisposableSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
-import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
 import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import { expect, test } from 'vitest';
-import { playRecording } from '../../support/play-recording.fixture.ts';
-import { oldestRecording, readRecording } from '../../support/recording.fixture.ts';
 import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/upgrade';
 
 const next = newestFactVersion;
@@ -75,53 +70,4 @@ test.each<readonly [string, number, readonly (BuildInfo | undefined)[], object]>
   ],
 ])('an upgrade %s', (_, activeVersion, builds, expected) => {
   expect(buildReply(activeVersion, builds)).toMatchObject({ fact_version: activeVersion, ...expected });
-});
-
-test('raises the fact version only when an operator finishes the upgrade', async () => {
-  const folder = oldestRecording;
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-upgrade-'));
-  const membership = { ...readRecording(folder).snapshot.membership, learners: [NodeId(5)] };
-  const node = await playRecording(folder, { directory, from: 'the first entry', membership });
-  try {
-    const token = readRecording(folder).rootToken;
-    const callUpgrade = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
-      (await node.send({ operation, path: 'sys/cluster/upgrade', data, token })).data;
-    // Node 5 is not running and therefore blocks the upgrade.
-    await expect(callUpgrade('write')).rejects.toThrow('node 5 is unreachable: start it, or remove it');
-    await node.send({ operation: 'write', path: 'sys/cluster/remove', data: { node: '5' }, token });
-    expect(await callUpgrade('read')).toMatchObject({
-      fact_version: oldestFactVersion,
-      next_fact_version: next,
-      can_finish: true,
-    });
-    expect(await callUpgrade('write', { dry_run: true })).toMatchObject({ fact_version: oldestFactVersion });
-    expect(node.runtime.factVersion).toBe(oldestFactVersion);
-    expect(await callUpgrade('write')).toMatchObject({ fact_version: next, can_finish: false });
-    expect(node.runtime.factVersion).toBe(next);
-    // Finishing the upgrade is idempotent.
-    expect(await callUpgrade('write')).toMatchObject({ fact_version: next });
-  } finally {
-    await node.close();
-    rmSync(directory, { recursive: true });
-  }
-});
-
-test('a console login returns its token instead of a cookie until the upgrade is finished', async () => {
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'lockstep-upgrade-'));
-  const node = await playRecording(oldestRecording, { directory: directory.path, from: 'the first entry' });
-  try {
-    const write = (path: string, data = {}, token = readRecording(oldestRecording).rootToken) =>
-      node.send({ operation: 'write', path, data, token, consoleMode: 'login' });
-    await write('sys/auth/console', { type: 'userpass' });
-    await write('auth/console/users/ada', { password: 'pw' });
-    const logIn = async () => (await write('auth/console/login/ada', { password: 'pw' })).auth?.clientToken;
-    const token = await logIn();
-    expect(token).toMatch(/^hvs\./);
-    await expect(write('sys/console/session', {}, token)).rejects.toThrow('after the upgrade is finished');
-    await write('sys/cluster/upgrade');
-    expect(await logIn()).toBe('');
-    expect((await write('sys/console/session', {}, token)).data).toHaveProperty('idle_ttl');
-  } finally {
-    await node.close();
-  }
 });

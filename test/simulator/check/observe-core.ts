@@ -30,7 +30,7 @@ export function observeRaftInstances(observer: RaftObserver): () => void {
   Raft.prototype.confirmFollowerRead = function observed(
     this: Raft,
     follower: NodeId,
-    term: Term | undefined,
+    term: Term,
   ): LogIndex | undefined {
     const index = originalConfirm.call(this, follower, term);
     if (index !== undefined) observer.onFollowerReadConfirmed(follower);

@@ -24,10 +24,7 @@ export async function readAgentStatus(
   for (;;) {
     const body = await callAgent(join(directory, privateDirectoryName), 'GET', '/status');
     const status: AgentStatus | undefined = body === undefined ? undefined : JSON.parse(body);
-    const workloads = (status?.workloads ?? [])
-      .filter(({ name }) => names.length === 0 || names.includes(name))
-      // An older agent, which runs until it is restarted after an upgrade, lists no files.
-      .map((workload) => ({ ...workload, files: workload.files ?? [] }));
+    const workloads = (status?.workloads ?? []).filter(({ name }) => names.length === 0 || names.includes(name));
     const isReady =
       status !== undefined &&
       required.every((name) => workloads.some((one) => one.name === name)) &&

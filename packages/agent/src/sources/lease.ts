@@ -10,8 +10,7 @@ export interface Lease {
   readonly expiresAtMs: number;
   /** Digest of the token that created the lease. The lease ends with that token. */
   readonly owner: string;
-  /** Absent in the state of an earlier version. */
-  readonly isRenewable?: boolean;
+  readonly isRenewable: boolean;
 }
 
 /** What a source needs to continue with its leases in another process. */
@@ -52,7 +51,7 @@ export type LeaseState =
 /** Looks up a lease. Unlike a renewal, the lookup writes nothing to the cluster's log and calls no database. */
 export async function lookUpLease(
   client: Pick<Client, 'request'>,
-  { id, isRenewable = true }: Pick<Lease, 'id' | 'isRenewable'>,
+  { id, isRenewable }: Pick<Lease, 'id' | 'isRenewable'>,
   signal?: AbortSignal,
 ): Promise<LeaseState> {
   const options = { idempotencyKeys: 'none', signal } as const;

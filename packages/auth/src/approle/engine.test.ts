@@ -67,9 +67,8 @@ describe('alias_from_metadata', () => {
     expect(await captureError(logInAs(mount, 'a'))).toContain('denied');
   });
 
-  it('needs a finished upgrade and a secret ID', async () => {
+  it('needs a secret ID', async () => {
     const role = { alias_from_metadata: 'host' };
-    expect(await captureError(createMount(role, { factVersion: 7 }))).toContain('lockstep upgrade finish');
     const unbound = { ...role, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
     expect(await captureError(createMount(unbound))).toContain('needs bind_secret_id');
   });

@@ -29,7 +29,7 @@ export interface AppRole {
   readonly legacyFieldNames: readonly string[];
   /** The key with which the source Vault hashed the role's imported secret IDs. Empty if none was imported. */
   readonly importedHmacKey: string;
-  /** The key of the secret ID metadata that names the alias, or empty for the role ID. Requires fact version 8. */
+  /** The key of the secret ID metadata that names the alias, or empty for the role ID. */
   readonly aliasFromMetadata: string;
 }
 export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
@@ -83,7 +83,7 @@ export interface IssuedSecretId {
   /** Restricts issued tokens to these networks. If empty, the role's networks apply. */
   readonly tokenBoundCidrs: readonly string[];
   readonly metadata: readonly MetadataPair[];
-  /** The links of the token that issued or imported the secret ID. Requires fact version 7. */
+  /** The links of the token that issued or imported the secret ID. */
   readonly links: readonly Link[];
 }
 export const issuedSecretIdCodec: wire.MessageCodec<IssuedSecretId> = wire.message({

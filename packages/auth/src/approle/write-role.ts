@@ -1,7 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
 import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { listLegacyFieldNamesInUse, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
@@ -47,7 +46,6 @@ export function writeRole(
   if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && tokenSettings.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
   if (role.aliasFromMetadata !== '') {
-    requireFactVersion(call, serviceFactVersion, 'alias_from_metadata');
     if (!role.needsSecretId) throw fieldError('alias_from_metadata', 'needs bind_secret_id');
   }
   if (before?.roleIdHash !== roleIdHash && call.state.get(roleIdIndexKey(roleIdHash)) !== undefined)

@@ -61,7 +61,7 @@ export function writeClientConfig(call: Call, fields: ClientConfigRequest): Deci
       ...new Set(fields.allowed_sts_header_values?.map(canonicalizeHeaderName) ?? before.allowedHeaders),
     ],
     attemptsMax: fields.max_retries === undefined ? before.attemptsMax : fields.max_retries + 1,
-    ec2Endpoint: call.factVersion >= 6 ? (fields.endpoint ?? before.ec2Endpoint) : '',
+    ec2Endpoint: fields.endpoint ?? before.ec2Endpoint,
   };
   validateEndpoint('sts_endpoint', config.stsEndpoint);
   validateEndpoint('iam_endpoint', config.iamEndpoint);

@@ -17,7 +17,7 @@ export interface AwsClientConfig {
   readonly allowedHeaders: readonly string[];
   /** Maximum number of attempts of each AWS API call. 0 selects the default. */
   readonly attemptsMax: number;
-  /** Stored only so that clients read back the value that they wrote. Since fact version 6. */
+  /** Stored only so that clients read back the value that they wrote. */
   readonly ec2Endpoint: string;
 }
 export const awsClientConfigCodec: wire.MessageCodec<AwsClientConfig> = wire.message({

@@ -134,7 +134,7 @@ export async function refreshCrl(call: Call, key: string): Promise<Decision<Cert
   const { name, url, der } = storedCrlCodec.decode(record);
   const fact = buildCrlFact(call, { name, url, bytes: await fetchCrl(call, url) });
   await verifyCrl(call, fact.der, der);
-  if (call.factVersion >= 6 && Buffer.compare(fact.der, der) === 0)
+  if (Buffer.compare(fact.der, der) === 0)
     return { facts: [{ type: 'crlChecked', name, refreshMs: fact.refreshMs }], reply: {} };
   return { facts: [fact], reply: {} };
 }

@@ -30,7 +30,6 @@ export interface TrustedCertificate {
   readonly ocspFailOpen: boolean;
   /** Requires a response from every OCSP responder. */
   readonly ocspQueryAllServers: boolean;
-  /** This and the following fields need fact version 6. */
   readonly organizations: readonly string[];
   /** Retries of a failed OCSP request. Absent for Vault's default. */
   readonly ocspRetriesMax: number | undefined;
@@ -108,7 +107,7 @@ export const crlDeletedCodec: wire.MessageCodec<CrlDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** Schedules the next fetch of a CRL that has not changed. Requires fact version 6. */
+/** Schedules the next fetch of a CRL that has not changed. */
 export interface CrlChecked {
   readonly name: string;
   readonly refreshMs: number;

@@ -10,7 +10,6 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -117,9 +116,6 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     ),
     ...resolveOcspOptions(fields, before),
   };
-  if (stored.organizations.length > 0) requireFactVersion(call, 6, 'allowed_organizations');
-  if (stored.ocspRetriesMax !== undefined) requireFactVersion(call, 6, 'ocsp_max_retries');
-  if (stored.ocspAgeSecondsMax > 0) requireFactVersion(call, 6, 'ocsp_this_update_max_age');
   return { facts: [{ type: 'certificateTrusted', ...stored }], reply: {} };
 }
 

@@ -8,7 +8,7 @@ import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { applyGithubFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
 import { type GithubFact, githubFacts } from './facts.generated.ts';
-import { githubFactVersion, githubTokenLengthMax } from './limits.ts';
+import { githubTokenLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { mappingRoutes } from './mappings.ts';
 
@@ -27,7 +27,6 @@ const routes: readonly Route<GithubFact>[] = [
 export const github: Engine = defineEngine<GithubFact>({
   class: 'auth',
   kind: 'github',
-  since: githubFactVersion,
   description: 'Login with a GitHub token',
   irreplaceableLists: {},
   facts: githubFacts,

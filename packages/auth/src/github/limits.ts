@@ -1,5 +1,3 @@
-/** The fact version that introduced GitHub login. */
-export const githubFactVersion = 9;
 /** Maximum length of the name of an organization, team or user. */
 export const nameLengthMax = 256;
 /** Maximum length of a GitHub token. GitHub documents 255 characters; the rest allows for compatible servers. */

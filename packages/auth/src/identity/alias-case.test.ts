@@ -18,7 +18,7 @@ test.each(['käte', 'Käte'])('finds the alias %s in any case, but not by a look
   expect(['käte', 'KÄTE', '\u212aäte'].map((wanted) => find(wanted)?.name)).toEqual([name, name, undefined]);
 });
 
-test('indexes an alias that an older build left unindexed when its entity is next written', async () => {
+test('indexes an unindexed alias when its entity is next written', async () => {
   const { trial: harness, find } = await createAlias('Ann');
   const key = lowercaseAliasIndexKey({ name: 'Ann', mountAccessor: 'm', isGroupAlias: false });
   harness.state.transact(1, (state) => state.delete(key));

@@ -131,8 +131,7 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 }
 
 /**
- * Adds aliases to the case-insensitive name index. Aliases stored by older releases are not indexed until they or their
- * entity are next written.
+ * Adds aliases to the case-insensitive name index. The first alias keeps a name that several share.
  */
 function indexAliases(state: WritableState, ids: readonly string[]): undefined {
   for (const id of ids) {

@@ -205,7 +205,7 @@ export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.mes
 export interface OidcConfig {
   /** Issuer URL for identity tokens. If empty, the default issuer is used. */
   readonly issuer: string;
-  /** The cluster's address at the time that the default issuer was first used. Requires fact version 4. */
+  /** The cluster's address at the time that the default issuer was first used. */
   readonly defaultIssuer: string;
 }
 export const oidcConfigCodec: wire.MessageCodec<OidcConfig> = wire.message({
@@ -376,11 +376,10 @@ export interface PendingLogin {
   readonly payload: Uint8Array;
   /** Whether the token was issued. The record then serves only retries with the same idempotency key. */
   readonly isCompleted: boolean;
-  /** Absent before fact version 6. */
   readonly deferred: DeferredChanges | undefined;
-  /** The links of the first phase, including its alias. Requires fact version 7. */
+  /** The links of the first phase, including its alias. */
   readonly links: readonly Link[];
-  /** The login's role, or its user if the auth method has no roles. Requires fact version 7. */
+  /** The login's role, or its user if the auth method has no roles. */
   readonly role: string;
 }
 export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
@@ -634,7 +633,6 @@ export type IdentityFact =
   | ({ readonly type: 'oidcRoleStored' } & OidcRole)
   | ({ readonly type: 'oidcRoleDeleted' } & OidcRoleDeleted)
   | ({ readonly type: 'oidcConfigStored' } & OidcConfig)
-  /** The remaining facts require fact version 5. */
   | ({ readonly type: 'mfaMethodStored' } & MfaMethod)
   | ({ readonly type: 'mfaMethodRemoved' } & Removed)
   | ({ readonly type: 'mfaEnforcementStored' } & MfaEnforcement)
@@ -646,11 +644,9 @@ export type IdentityFact =
   | ({ readonly type: 'pendingLoginStored' } & PendingLogin)
   | ({ readonly type: 'pendingLoginCompleted' } & Removed)
   | ({ readonly type: 'pendingLoginRemoved' } & Removed)
-  /** The remaining facts require fact version 8. */
   | ({ readonly type: 'hostStored' } & StoredHost)
   | ({ readonly type: 'hostReported' } & HostReported)
   | ({ readonly type: 'hostRemoved' } & HostRemoved)
-  /** The remaining facts require fact version 9. */
   | ({ readonly type: 'oidcProviderStored' } & OidcProvider)
   | ({ readonly type: 'oidcClientStored' } & OidcClient)
   | ({ readonly type: 'oidcScopeStored' } & OidcScope)

@@ -8,7 +8,6 @@ import {
   objectListField,
   textField,
 } from '@lockstep/contract/fields';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { isEmptyValue, unsupportedField } from '@lockstep/contract/unsupported-field';
@@ -95,9 +94,7 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     publicKeys: fields.jwt_validation_pubkeys,
     jwksUrl: fields.jwks_url,
     jwksCa: checkTlsCertificates(fields.jwks_ca_pem, 'jwks_ca_pem'),
-    // Older nodes expect no final slash.
-    discoveryUrl:
-      call.factVersion >= 6 ? fields.oidc_discovery_url : fields.oidc_discovery_url.replace(/(?<!\/)\/+$/, ''),
+    discoveryUrl: fields.oidc_discovery_url,
     discoveryCa: checkTlsCertificates(fields.oidc_discovery_ca_pem, 'oidc_discovery_ca_pem'),
     boundIssuer: fields.bound_issuer,
     algorithms: fields.jwt_supported_algs,
@@ -109,15 +106,11 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     isAzure: provider === 'azure',
     groupsProvider: provider === 'azure' ? '' : provider,
     jwksPairs: fields.jwks_pairs.map(({ jwks_url: url, jwks_ca_pem: ca }) => ({ url, ca })),
-    // Older nodes cannot store these two fields, and behave as their defaults say.
-    responseMode: call.factVersion >= 6 ? (fields.oidc_response_mode ?? '') : '',
-    responseTypes: call.factVersion >= 6 ? fields.oidc_response_types : [],
+    responseMode: fields.oidc_response_mode ?? '',
+    responseTypes: fields.oidc_response_types,
   };
   if (fields.oidc_response_types.some((type) => type !== 'code'))
     throw fieldError('oidc_response_types', 'must be ["code"]: tokens never pass through the browser');
-  if (fields.oidc_response_mode === 'form_post') requireFactVersion(call, 6, 'oidc_response_mode=form_post');
-  if (config.groupsProvider !== '') requireFactVersion(call, 6, `the provider ${provider}`);
-  if (config.jwksPairs.length > 0) requireFactVersion(call, 6, 'jwks_pairs');
   requireConsistent(config);
   try {
     await requireIssuerReachable(call, config);

@@ -33,7 +33,7 @@ export interface JwtConfig {
   readonly hasNamespaceInState: boolean;
   /** Whether to query Entra ID for a user's groups if there are too many to fit in the token. */
   readonly isAzure: boolean;
-  /** Key sets of several issuers. Requires fact version 6, like the fields below. */
+  /** Key sets of several issuers. */
   readonly jwksPairs: readonly JwksPair[];
   /** `query`, `form_post`, or empty for `query`. */
   readonly responseMode: string;
@@ -102,7 +102,7 @@ export interface JwtRole {
   readonly pollSeconds: number;
   /** Whether policy names may contain claim placeholders, such as `repo-{{.repository}}`. */
   readonly usesPolicyTemplates: boolean;
-  /** The value of `verbose_oidc_logging`, which is stored only to be read back. Requires fact version 6. */
+  /** The value of `verbose_oidc_logging`, which is stored only to be read back. */
   readonly isVerbose: boolean;
 }
 export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({

@@ -62,14 +62,14 @@ it('rejects a provider whose issuer changes', async () => {
 describe('jwks_pairs', () => {
   const jwks_pairs = [{ jwks_url: `${url}/first` }, { jwks_url: `${url}/second`, jwks_ca_pem: certificate }];
 
-  async function setUpPairs(config: object = {}, factVersion?: number) {
+  async function setUpPairs(config: object = {}) {
     const down = new Set<string>();
     const fetch = async (target: string, init?: OutboundRequest): Promise<Response> => {
       const isSecond = target.endsWith('second');
       if (down.has(target) || (init?.ca === certificate) !== isSecond) return new Response(null, { status: 500 });
       return Response.json({ keys: [await exportJWK((isSecond ? second : first).publicKey)] });
     };
-    const mount = tryEngine(jwt, { random: randomBytes, fetch, ...(factVersion === undefined ? {} : { factVersion }) });
+    const mount = tryEngine(jwt, { random: randomBytes, fetch });
     await mount.request('write', 'config', { jwks_pairs, ...config });
     await mount.request('write', 'role/a', {
       role_type: 'jwt',
@@ -101,9 +101,8 @@ describe('jwks_pairs', () => {
     await expect(logIn(first)).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('accepts one object as a list, and needs fact version 6', async () => {
+  it('accepts one object as a list', async () => {
     await (await setUpPairs({ jwks_pairs: jwks_pairs[0] })).logIn(first);
-    await expect(setUpPairs({}, 5)).rejects.toThrow('needs a finished upgrade');
   });
 
   it.each([

@@ -51,8 +51,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     }),
     legacyFieldNames: listLegacyFieldNamesInUse(before.legacyFieldNames, fields),
     usesPolicyTemplates: fillsInPolicies,
-    // Older nodes cannot store the field.
-    isVerbose: call.factVersion >= 6 && (fields.verbose_oidc_logging ?? before.isVerbose),
+    isVerbose: fields.verbose_oidc_logging ?? before.isVerbose,
   };
   validateConstraints(role);
   const warnings = ['verbose_oidc_logging has no effect: tokens and claims are never logged'];

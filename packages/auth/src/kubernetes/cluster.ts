@@ -76,7 +76,7 @@ export async function writeConfig(
   fields: FieldValues<typeof configFields>,
 ): Promise<Decision<KubernetesFact>> {
   const config: KubernetesConfig = {
-    host: parseHost(call, fields.kubernetes_host),
+    host: parseHost(fields.kubernetes_host),
     caCertificate: fields.kubernetes_ca_cert,
     reviewerToken: fields.token_reviewer_jwt,
     publicKeys: fields.pem_keys,
@@ -99,11 +99,10 @@ export async function writeConfig(
   };
 }
 
-/** Validates the API server's address, and returns it as written. Older nodes expect its URL. */
-function parseHost(call: Pick<Call, 'factVersion'>, text: string): string {
+/** Validates the API server's address, and returns it as written. */
+function parseHost(text: string): string {
   const url = toApiServerUrl(text);
-  if (text === '' || (/^https?:\/\/[^/]\P{Cc}*$/u.test(url) && URL.canParse(url)))
-    return call.factVersion >= 6 ? text : url;
+  if (text === '' || (/^https?:\/\/[^/]\P{Cc}*$/u.test(url) && URL.canParse(url))) return text;
   throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
 }
 

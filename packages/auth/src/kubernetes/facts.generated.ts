@@ -15,7 +15,7 @@ export interface KubernetesConfig {
   readonly issuer: string;
   readonly ignoresIssuer: boolean;
   readonly verifiesLocally: boolean;
-  /** Whether service account annotations become alias metadata. Requires fact version 4. */
+  /** Whether service account annotations become alias metadata. */
   readonly usesAnnotations: boolean;
 }
 export const kubernetesConfigCodec: wire.MessageCodec<KubernetesConfig> = wire.message({
@@ -78,7 +78,7 @@ export interface KubernetesLogin {
   readonly namespace: string;
   readonly accountName: string;
   readonly accountUid: string;
-  /** The service account JWT presented at login, which is secret. Empty for tokens issued before fact version 4. */
+  /** The service account JWT presented at login, which is secret. */
   readonly jwt: string;
 }
 export const kubernetesLoginCodec: wire.MessageCodec<KubernetesLogin> = wire.message({

@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-settings';
@@ -51,13 +50,10 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     usesTokenGroups: input.use_token_groups ?? before.usesTokenGroups,
     requiresUpperCaseCn: input.use_pre111_group_cn_behavior ?? before.requiresUpperCaseCn,
     allowsSamAccountName: input.enable_samaccountname_login ?? before.allowsSamAccountName,
-    // Older nodes cannot store the field.
-    isNullBindRequested: call.factVersion >= 6 && !(input.deny_null_bind ?? !before.isNullBindRequested),
+    isNullBindRequested: !(input.deny_null_bind ?? !before.isNullBindRequested),
     tokenSettings: updateTokenSettings(parseStoredTokenSettings(before.tokenSettings), input),
   };
   requireConsistent(config);
-  for (const name of ['use_token_groups', 'use_pre111_group_cn_behavior', 'enable_samaccountname_login'] as const)
-    if (input[name] === true) requireFactVersion(call, 6, name);
   const warnings = [
     ...(usesPlaintextRemote(config) ? ['passwords travel unencrypted: set starttls, or use ldaps://'] : []),
     ...(input.deny_null_bind === false ? ['deny_null_bind has no effect: an empty password is always rejected'] : []),

@@ -42,10 +42,10 @@ export interface LdapConfig {
   readonly tokenSettings: StoredTokenSettings | undefined;
   /**
    * Whether the client set the page size to -1. Both -1 and 0 disable paging, but Terraform must read back the exact
-   * value that it wrote. Requires fact version 3.
+   * value that it wrote.
    */
   readonly isPagingDisabled: boolean;
-  /** Whether groups come from Active Directory's `tokenGroups` attribute. Requires fact version 6, like the fields below. */
+  /** Whether groups come from Active Directory's `tokenGroups` attribute. */
   readonly usesTokenGroups: boolean;
   /** Whether a DN yields a group name only if it spells `CN` in upper case, as before Vault 1.1.1. */
   readonly requiresUpperCaseCn: boolean;

@@ -28,7 +28,6 @@ const routes: readonly Route<SpiffeauthFact>[] = [
 export const spiffeAuth: Engine = defineEngine<SpiffeauthFact>({
   class: 'auth',
   kind: 'spiffe',
-  since: 6,
   description: 'Login with a SPIFFE SVID',
   irreplaceableLists: {},
   facts: spiffeauthFacts,

@@ -106,7 +106,7 @@ function issue(state: WritableState, record: TokenRecord): JsonObject {
   state.put(tokenStorageKey(record.id), encodeTokenRecord(record));
   state.put(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
   if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
-  if (record.isIndexed) index(state, record);
+  index(state, record);
   if (record.namespace !== '') countChild(state, record.parentId);
   return { issuedTokenId: record.id, accessor: record.accessor };
 }
@@ -168,7 +168,7 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   state.delete(tokenUseCountStorageKey(record.id));
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.loginMount !== '') uncountLogin(state, record.id);
-  if (record.isIndexed) unindex(state, record, revoked);
+  unindex(state, record, revoked);
   // `revoke-orphan` must keep the token's descendants valid, but deleting the token's record would invalidate them.
   // Replace the record with a tombstone instead. In the root namespace it is permanent. Elsewhere it lasts only as long as
   // a child, so that the token quota bounds tombstones and the namespace's deletion removes them.

@@ -24,7 +24,7 @@ import { resolveChildPolicies } from './token-policies.ts';
 import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
-import { handOverLinks, provenanceFactVersion, requireLinksWithinLimit } from '@lockstep/contract/provenance';
+import { handOverLinks, requireLinksWithinLimit } from '@lockstep/contract/provenance';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { appendIdentityLinks, withLinks } from './links.ts';
 import { isBlocked } from './containment/blocks.ts';
@@ -173,7 +173,6 @@ function createService(
 
 /** Gives a new token the links of its creator, and those of its `entity_alias`. */
 function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: IssuedToken): IssuedToken {
-  if (call.factVersion < provenanceFactVersion) return token;
   const timeMs = getLogTimeMs(call);
   const inherited = token.parentId === '' ? handOverLinks(call) : (call.caller?.provenance ?? []);
   const identity = { mount: call.mount, alias: { name, metadata: {} }, entityId: token.entityId };

@@ -675,7 +675,6 @@ describe('apply', () => {
     parentId: fc.oneof(fc.constant(''), id),
     parentAccessor: fc.constantFrom('A', 'B'),
     depth: fc.constant(0),
-    isIndexed: fc.boolean(),
     loginMount: fc.constantFrom('', 'm'),
     links: fc.constant([]),
     loginRole: fc.string(),

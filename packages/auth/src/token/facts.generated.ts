@@ -47,11 +47,6 @@ export interface IssuedToken {
   readonly parentAccessor: string;
   /** The number of ancestors. */
   readonly depth: number;
-  /**
-   * Whether the token appears in the lookup indexes by parent token and by auth mount. False for tokens issued by
-   * earlier versions.
-   */
-  readonly isIndexed: boolean;
   /** Auth mount that issued the token. Empty if another token created it. */
   readonly loginMount: string;
   /** Opaque login data that is passed back to the auth method when the token is renewed. */
@@ -64,16 +59,13 @@ export interface IssuedToken {
   readonly entityId: string;
   /** The token role that created the token, or empty. */
   readonly role: string;
-  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  /** ID of the namespace. Empty for root. */
   readonly namespace: string;
-  /** The principals from which the token derives, ending with the token itself. Requires fact version 7. */
+  /** The principals from which the token derives, ending with the token itself. */
   readonly links: readonly Link[];
-  /** The login's role, or its user if the auth method has no roles. Requires fact version 7. */
+  /** The login's role, or its user if the auth method has no roles. */
   readonly loginRole: string;
-  /**
-   * One element for each MFA constraint that the entity's login satisfied: the IDs of its methods, separated by spaces.
-   * Requires fact version 9.
-   */
+  /** One element for each MFA constraint that the entity's login satisfied: the IDs of its methods, separated by spaces. */
   readonly satisfiedMfa: readonly string[];
 }
 export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
@@ -93,7 +85,6 @@ export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
   parentId: wire.text(14),
   parentAccessor: wire.text(15),
   depth: wire.uint(16),
-  isIndexed: wire.bool(17),
   loginMount: wire.text(18),
   loginPayload: wire.bytes(19),
   maxTtlSeconds: wire.uint(20),
@@ -138,7 +129,7 @@ export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
 /** Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked. */
 export interface TokenDependentAdded {
   readonly id: string;
-  /** ID of the namespace that stores the lease or the data. Empty for root. Requires fact version 5. */
+  /** ID of the namespace that stores the lease or the data. Empty for root. */
   readonly namespace: string;
 }
 export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = wire.message({
@@ -168,7 +159,7 @@ export interface TokenRole {
   readonly tokenSettings: StoredTokenSettings | undefined;
   /** Allowed entity aliases, in lower case. A pattern may start or end with `*`. */
   readonly allowedAliases: readonly string[];
-  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  /** ID of the namespace. Empty for root. */
   readonly namespace: string;
 }
 export const tokenRoleCodec: wire.MessageCodec<TokenRole> = wire.message({
@@ -187,7 +178,7 @@ export const tokenRoleCodec: wire.MessageCodec<TokenRole> = wire.message({
 
 export interface RoleRemoved {
   readonly name: string;
-  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  /** ID of the namespace. Empty for root. */
   readonly namespace: string;
 }
 export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = wire.message({
@@ -195,7 +186,7 @@ export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = wire.message({
   namespace: wire.text(2),
 });
 
-/** Queues the cleanup of a token's leases and cubbyholes in namespaces other than root. Requires fact version 5. */
+/** Queues the cleanup of a token's leases and cubbyholes in namespaces other than root. */
 export interface DependentsQueued {
   readonly id: string;
   readonly namespaces: readonly string[];
@@ -220,10 +211,7 @@ export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = 
   releasedBy: wire.text(4),
 });
 
-/**
- * Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. All facts about
- * containments require fact version 7.
- */
+/** Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. */
 export interface Containment {
   /** `<namespace ID>/<ID>`. */
   readonly key: string;
@@ -425,11 +413,9 @@ export type TokenFact =
   | ({ readonly type: 'containmentScanned' } & ContainmentScan)
   | ({ readonly type: 'containmentItemsStored' } & ContainmentItemsStored)
   | ({ readonly type: 'containmentPurged' } & ContainmentPurged)
-  /** The remaining facts require fact version 8. */
   | ({ readonly type: 'principalRetired' } & PrincipalRetired)
   | ({ readonly type: 'retirementsScanned' } & RetirementsScanned)
   | ({ readonly type: 'retirementsExpired' } & RetirementsExpired)
-  /** Requires fact version 9. */
   | ({ readonly type: 'tokenCounted' } & TokenCounted);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],

@@ -3,7 +3,6 @@ import type { IssuedToken } from './facts.generated.ts';
 /** Default values for the optional settings of an `IssuedToken`. */
 export const tokenDefaults: Pick<
   IssuedToken,
-  | 'isIndexed'
   | 'loginMount'
   | 'loginPayload'
   | 'maxTtlSeconds'
@@ -15,7 +14,6 @@ export const tokenDefaults: Pick<
   | 'loginRole'
   | 'satisfiedMfa'
 > = {
-  isIndexed: true,
   loginMount: '',
   loginPayload: new Uint8Array(0),
   maxTtlSeconds: 0,

@@ -104,7 +104,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
   };
 }
 
-/** Adds the links of the presented credential, the alias and the entity. A grant has none before fact version 7. */
+/** Adds the links of the presented credential, the alias and the entity. */
 function inheritLinks({ login, mount, entityId, now, runtime }: LoginTokenOptions, token: IssuedToken): IssuedToken {
   const { provenance, alias } = login;
   if (provenance === undefined) return token;

@@ -116,7 +116,7 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
   return lineage;
 }
 
-/** Returns a token's links. A token from before fact version 7 stores none, and derives from its ancestors. */
+/** Returns a token's links. A token that stores none, such as the first root token, derives from its ancestors. */
 export function readTokenLinks(state: TokenState, token: Token): readonly Link[] {
   if (token.links.length > 0) return token.links;
   return getTokenLineage(state, token).map(getTokenLinks).reduceRight(appendLinks);

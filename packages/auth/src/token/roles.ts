@@ -58,10 +58,7 @@ export function readRole(call: Pick<Call, 'state' | 'namespace'>, role: string):
   return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
 }
 
-/**
- * Lowercases the role's policy names, which are case-insensitive. Called when a role is read, because older releases
- * may have stored names with capital letters.
- */
+/** Lowercases the role's policy names, which are case-insensitive. */
 function withLowerCasePolicies(role: TokenRole): TokenRole {
   const fold = (names: readonly string[]): readonly string[] => [...new Set(names.map((one) => one.toLowerCase()))];
   return {

@@ -62,11 +62,10 @@ async function fetchLoginFailures({
 }: CommandSession): Promise<{ readonly all: readonly JsonObject[]; readonly isComplete: boolean }> {
   const { data = {} } = await api.call('read', 'sys/login-failures', { all_nodes: true });
   const { node = '', failures, failed_nodes: failed } = data;
-  const warnings = Array.isArray(failed)
-    ? failed
-        .filter(isJsonObject)
-        .map(({ name, error }) => `${formatValue(name)} was not searched: ${formatValue(error)}`)
-    : [`only ${formatValue(node)} was searched, because it runs an older build`];
+  const warnings = [failed]
+    .flat()
+    .filter(isJsonObject)
+    .map(({ name, error }) => `${formatValue(name)} was not searched: ${formatValue(error)}`);
   for (const warning of warnings) terminal.printError(`Warning: ${warning}.\n`);
   const all = [failures]
     .flat()

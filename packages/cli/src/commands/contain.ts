@@ -26,7 +26,6 @@ and in the promotion of a region that has not confirmed it. It does not stop:
   - SVIDs and certificates at peers that do not check for revocation, until they expire
   - logins with a certificate that is unstored or from a child or sibling namespace, or with another's password or secret ID
   - another entity as which the same password or key logs in
-  - orphan tokens, secret IDs and certificates from before the upgrade that added containment
   - the tokens of a source Vault during a migration`;
 
 /** Builds the `lockstep contain` command, which ends a principal's access and tracks what remains. */

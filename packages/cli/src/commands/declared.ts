@@ -19,7 +19,6 @@ import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { warnAboutMissingSecrets } from '../declarative/services/missing-secrets.ts';
 import { confirmServices, isServiceStep, reviewServices } from '../declarative/services/review-services.ts';
-import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -83,7 +82,6 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
       .option('--no-recursive', 'omit the contents of child namespaces')
       .action(async ({ recursive }: { readonly recursive: boolean }, self: Command) => {
         const session = connect(self);
-        await warnAboutOlderServer(session);
         session.terminal.print(await exportClusterFile(session.api, { isRecursive: recursive }));
       }),
     command('schema', 'print a JSON Schema for cluster files, for editors', [
@@ -129,27 +127,11 @@ async function showPlan(
   const read = purpose === 'apply' ? readClusterFile : readClusterFileForPlan;
   const declared = read(listClusterFiles(files), terminal.environment);
   await requireCurrentNamespace(api);
-  await warnAboutOlderServer(session);
   const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
   const plan = purpose === 'drift' ? built : await reviewServices(session, built, purpose);
   const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
   printPlan(session, reviewed);
   return reviewed;
-}
-
-async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api' | 'terminal'>): Promise<void> {
-  try {
-    if ((await readEngineTypes(api)) !== undefined) return;
-  } catch (error) {
-    // The command's own requests report the problem.
-    if (error instanceof CliError) return;
-    throw error;
-  }
-  terminal.printError(
-    'WARNING! The server is older than this CLI. Omitted fields of objects are not compared, empty values are not ' +
-      'exported, neither mounts nor their objects are pruned, and undeclared grants are not reported. ' +
-      'Use the CLI of the same version.\n',
-  );
 }
 
 /**

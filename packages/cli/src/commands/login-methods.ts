@@ -48,7 +48,7 @@ const passwordLogin = {
   prompts: { password: 'Password' },
 };
 
-/** The logins of a server that does not describe them, such as Vault or commit 827e6a6b. Add only methods that Vault has. */
+/** The logins of a server that does not describe them, such as Vault. Add only methods that Vault has. */
 const fallbackLogins: ReadonlyMap<string, JsonObject> = new Map<string, JsonObject>([
   [
     'approle',

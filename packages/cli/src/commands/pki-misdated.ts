@@ -58,7 +58,7 @@ async function* searchMount(
 ): AsyncGenerator<readonly [serial: string, details: JsonObject]> {
   for (let after = ''; ; ) {
     const response = await listIfAny(api, `${mount}/certs/detailed`, { misdated: true, after });
-    // Vault and older builds ignore the filter, and return every certificate.
+    // Vault ignores the filter, and returns every certificate.
     if (response !== undefined && response.data?.['misdated'] !== true)
       throw createLocalError(
         `the server of "${mount}" cannot search for misdated certificates; select another mount with -mount`,

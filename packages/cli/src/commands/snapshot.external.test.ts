@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, basename } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { oldestRecording } from '@lockstep/test/support/recording.fixture';
@@ -273,7 +273,7 @@ describe('save', () => {
     expect([code, token]).toEqual([0, 'token']);
     expect(readFileSync(file).equals(sample)).toBe(true);
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    expect(out).toMatch(/cluster_id +recorded-v12\n/);
+    expect(out).toMatch(/cluster_id +recorded-v\d+\n/);
     expect(out).toMatch(/checksums +all hold\n/);
   });
 });
@@ -302,9 +302,9 @@ describe('inspect', () => {
     expect(JSON.parse(out)).toMatchObject({
       file_bytes: sample.length,
       file_sha256: sample.subarray(-32).toString('hex'),
-      cluster_id: 'recorded-v12',
+      cluster_id: `recorded-${basename(recorded)}`,
       term: 1,
-      fact_version: 5,
+      fact_version: Number(basename(recorded).slice(1)),
       seal_type: 'static',
     });
   });

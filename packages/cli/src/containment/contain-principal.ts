@@ -7,7 +7,7 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { formatCredentialCounts, formatPreview, formatStatus, listSuspended } from './format-status.ts';
+import { formatCredentialCounts, formatPreview, formatStatus } from './format-status.ts';
 import { readPreview, readStatus, sendAction } from './requests.ts';
 
 export interface ContainOptions extends Pick<ContainRequest, 'since' | 'reason' | 'force'> {
@@ -55,7 +55,7 @@ async function confirmHandovers({ api, terminal }: CommandSession, request: Cont
     if (!(error instanceof CliError) || !isTransient(error)) throw error;
     throw new CliError(error.exitCode, error.message, 'Nothing is blocked. To block without a preview, pass --yes.');
   });
-  const [services, count] = [listSuspended(preview), preview.handed_over_count];
+  const [services, count] = [preview.suspended_services, preview.handed_over_count];
   const actions = [
     ...(services.length === 0 ? [] : [`suspend ${formatCount(services.length, 'service')}`]),
     ...(count === 0 ? [] : [`revoke ${formatCount(count, 'credential')} that others may be using`]),

@@ -49,11 +49,8 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
   ].join('');
 }
 
-/** A server of an earlier version omits the list. */
-export const listSuspended = (lists: Partial<ContainmentLists>): readonly string[] => lists.suspended_services ?? [];
-
 function formatSuspended(title: string, lists: ContainmentLists): string {
-  const names = listSuspended(lists);
+  const names = lists.suspended_services;
   return names.length === 0 ? '' : `${title}: ${names.join(', ')}`;
 }
 

@@ -44,8 +44,6 @@ function resolveDefault(
 
 /** Resolves a deprecated field name, such as `policies` for `token_policies`. */
 export function getCanonicalFieldName(fields: JsonObject, name: string): string {
-  // Fall back to the `token_` prefix, because older servers do not publish `x-alias-of`.
-  if (`token_${name}` in fields) return `token_${name}`;
   return formatValue(getNestedObject(fields, name)['x-alias-of'] ?? name);
 }
 

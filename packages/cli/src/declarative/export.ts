@@ -342,12 +342,6 @@ async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Pr
     await addEntities(Array.isArray(members) ? members : []);
   }
   await addEntities(referenced);
-  await addEntities(
-    await listEntitiesWithPolicies(api).catch((error: unknown) => {
-      // An older server lacks the route, and the command has warned about that.
-      if (error instanceof CliError && error.status === 404) return [];
-      throw error;
-    }),
-  );
+  await addEntities(await listEntitiesWithPolicies(api));
   return all;
 }

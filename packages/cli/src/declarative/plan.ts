@@ -19,7 +19,7 @@ import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
 import { isDeclaredService } from './services/declared-service.ts';
 import { requireUnderivedResources } from './services/derived-paths.ts';
-import { planServices, requireServiceRoutes } from './services/plan-services.ts';
+import { planServices } from './services/plan-services.ts';
 import { withSourceLocation } from './source-location.ts';
 
 /** A planned change to one resource. */
@@ -92,8 +92,6 @@ export async function buildPlan(
   const changes: PlanStep[] = [];
   const warnings: Plan['warnings'][number][] = [];
   const newNamespaces = new Set<string>();
-  const firstService = declared.find(isDeclaredService);
-  if (firstService !== undefined) await requireServiceRoutes(api, firstService);
   const children = declared.filter(({ kind }) => kind === 'namespace');
   const pruneSettings = new Map([
     ['', true],

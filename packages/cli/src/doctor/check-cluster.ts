@@ -41,7 +41,7 @@ export async function checkCluster(
   let nodeFindings: readonly DoctorFinding[] | undefined;
   try {
     const members = await read('sys/cluster/members');
-    nodeFindings = await checkMembers(api, entry, members, probeDirectly);
+    nodeFindings = await checkMembers(api, entry, members);
     return [
       ...nodeFindings,
       ...diagnoseCluster({
@@ -79,7 +79,6 @@ async function checkMembers(
   api: ApiClient,
   entry: NodeProbeResult,
   members: JsonObject,
-  probeDirectly: () => Promise<readonly DoctorFinding[]>,
 ): Promise<readonly DoctorFinding[]> {
   try {
     const { data = {} } = await api.call('read', 'sys/diagnostics');
@@ -93,12 +92,7 @@ async function checkMembers(
     ];
   } catch (error) {
     if (error instanceof CliError && error.status === 403) return await probeMembers(api, members);
-    if (!(error instanceof CliError) || error.status !== 404) throw error;
-    const outdated = createWarningFinding(
-      `the node runs an older build (${entry.version}), which can't report on the other nodes, snapshots or audit devices`,
-      'use the address of an upgraded node, or name the nodes with -f or --config',
-    );
-    return [...(await probeDirectly()), outdated];
+    throw error;
   }
 }
 

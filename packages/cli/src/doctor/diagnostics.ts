@@ -42,7 +42,7 @@ function listExpiries(node: JsonObject): readonly number[] {
   return listObjects(node, 'certificates').map(({ expires }) => Date.parse(formatValue(expires)));
 }
 
-/** Returns the time from which all of a node's certificates are valid. An older build does not report it. */
+/** Returns the time from which all of a node's certificates are valid. */
 function findLatestStart(node: JsonObject): Date | undefined {
   const starts = listObjects(node, 'certificates').flatMap(({ not_before: time }) =>
     typeof time === 'string' ? Date.parse(time) : [],

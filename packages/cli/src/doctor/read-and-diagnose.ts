@@ -12,7 +12,7 @@ export async function readAndDiagnose(
     return await diagnose(await api.call('read', path));
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    // An older node, or the source Vault of a forwarded mount, has no such route.
+    // The source Vault of a forwarded mount has no such route.
     if (error.status === 404) return [];
     const reason = error.message.replaceAll(/\s+/g, ' ');
     return [createWarningFinding(`${subject} was not checked: ${reason}`, `lockstep read ${path}`)];

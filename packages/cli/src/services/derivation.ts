@@ -45,10 +45,6 @@ export function createDerivationFinder(api: ApiClient): DerivationFinder {
 }
 
 async function readHostGroups(api: ApiClient): Promise<HostGroupList['key_info']> {
-  const response = await listIfAny(api, 'sys/host-groups').catch((error: unknown) => {
-    // An older server has no host groups.
-    if (error instanceof CliError && error.status === 404) return undefined;
-    throw error;
-  });
+  const response = await listIfAny(api, 'sys/host-groups');
   return response === undefined ? {} : decodeReport<HostGroupList>(response).key_info;
 }

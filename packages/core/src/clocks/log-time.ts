@@ -1,9 +1,9 @@
 import { TimeMs } from '@lockstep/contract/ids';
-import { logTimePauseMsMax, logTimeSlewRate, clockStepFactVersion, clockStepMsMin } from '../limits.ts';
+import { logTimePauseMsMax, logTimeSlewRate, clockStepMsMin } from '../limits.ts';
 import type { StateMachine } from '../port.ts';
 import type { Clock } from './timings.ts';
 
-type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs' | 'neededVersion'>;
+type AppliedTime = Pick<StateMachine, 'lastTimeMs' | 'timeOffsetMs'>;
 
 /** See `MemberClockTracker`. */
 interface VoterClocks {
@@ -44,15 +44,11 @@ export class RaftLogTimestampSource {
   read(): { readonly timeMs: number; readonly stepMs?: number } {
     const [timeMs, clocks] = [this.now(), this.#findClocks()];
     if (clocks !== undefined) this.#stepMs = clocks.steppedNowMs() + (this.#machine.timeOffsetMs?.() ?? 0) - timeMs;
-    return { timeMs, ...buildStepField(this.#machine, this.#stepMs) };
+    return { timeMs, ...buildStepField(this.#stepMs) };
   }
 }
 
-/** Returns the `stepMs` of a peer message. It is absent without a step, and while a member may be unable to decode it. */
-export function buildStepField(
-  machine: Pick<StateMachine, 'neededVersion'>,
-  stepMs: number,
-): { readonly stepMs?: number } {
-  const isReported = stepMs > clockStepMsMin && (machine.neededVersion?.() ?? 0) >= clockStepFactVersion;
-  return isReported ? { stepMs: Math.min(Math.round(stepMs), Number.MAX_SAFE_INTEGER) } : {};
+/** Returns the `stepMs` of a peer message. It is absent without a step. */
+export function buildStepField(stepMs: number): { readonly stepMs?: number } {
+  return stepMs > clockStepMsMin ? { stepMs: Math.min(Math.round(stepMs), Number.MAX_SAFE_INTEGER) } : {};
 }

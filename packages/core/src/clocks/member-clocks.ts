@@ -14,7 +14,6 @@ import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
 import { WallClockFilter, type WallClockFilterOptions } from './wall-clock-filter.ts';
 import { buildStepField } from './log-time.ts';
-import type { StateMachine } from '../port.ts';
 
 /** A voter's wall clock, stored as an offset from this node's monotonic clock. */
 interface Reading {
@@ -28,7 +27,7 @@ export interface MemberClockTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
-  readonly machine: WallClockFilterOptions['machine'] & Pick<StateMachine, 'neededVersion'>;
+  readonly machine: WallClockFilterOptions['machine'];
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly transferLeader: (to: NodeId) => void;
@@ -90,7 +89,7 @@ export class MemberClockTracker {
   /** Responds to the leader's poll with the local wall clock. */
   handleRequest(from: NodeId, id: number): void {
     const wallMs = Math.max(0, this.#wallMs());
-    const step = buildStepField(this.#options.machine, this.#wallClock.delayedMs);
+    const step = buildStepField(this.#wallClock.delayedMs);
     this.#options.send(from, { kind: 'clock', from: this.#options.id, id, wallMs, ...step });
   }
 

@@ -27,7 +27,7 @@ function reply(index: number, options: { rejected?: boolean; term?: number } = {
   return raft({ type: 'append-reply', from: n1, to: n2, term: Term(term), index: LogIndex(index), rejected, ...hints });
 }
 
-const readIndex: PeerMessage = { kind: 'read-index', from: n1, id: 7 };
+const readIndex: PeerMessage = { kind: 'read-index', from: n1, id: 7, term: Term(1) };
 
 function stubPeers(send: PeerTransport['send']): PeerTransport {
   return { send, setPeers: () => undefined, close: () => Promise.resolve() };

@@ -22,9 +22,7 @@ import {
   decodeLogMeta,
   encodeHardState,
   encodeLogMeta,
-  readLogFormat,
   hardStateStorageKey,
-  logFormatVersion,
   type LogIdentity,
   type LogMeta,
   logMetadataStorageKey,
@@ -116,10 +114,6 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     const header = (await readLogHeader(database)) ?? (await formatLog(database, { options, marker }));
     requireLogBelongsToThisNode(header.meta.identity, options);
     const recovered = await recoverLog(database, { ...header, mark: marker?.mark ?? initialMarkerState });
-    // Store the current format version before writing any new records. Otherwise, an older Lockstep release would
-    // report the new records as corrupt.
-    if (header.format !== logFormatVersion)
-      await database.put(logMetadataStorageKey, encodeLogMeta(header.meta), { sync: true });
     marker ??= await createInitialMarker(directory, recovered.stored);
     const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: logRecordBytesMax };
     const reclaimer = new LevelDbSpaceReclaimer(database, layout.reclaimBytesMin);
@@ -151,7 +145,6 @@ export function addRecoveryHintIfCorrupt(error: unknown, directory: string): unk
 interface LogHeader {
   readonly meta: LogMeta;
   readonly hardState: HardState;
-  readonly format: number | undefined;
 }
 
 const initialMarkerState: SyncedLogState = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
@@ -184,7 +177,7 @@ export async function openLogDatabase(
 export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
   const [meta, hardState] = await database.getMany([logMetadataStorageKey, hardStateStorageKey]);
   if (meta !== undefined && hardState !== undefined) {
-    return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState), format: readLogFormat(meta) };
+    return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState) };
   }
   const [anyKey] = await database.keys({ limit: 1 }).all();
   if (anyKey !== undefined) throw createCorruptionError('log', 'its meta record or its hard state is missing');
@@ -211,7 +204,7 @@ async function formatLog(
   await batch.write({ sync: true });
   await syncDirectory(directory);
   await syncDirectory(dirname(directory));
-  return { meta, hardState, format: logFormatVersion };
+  return { meta, hardState };
 }
 
 /**

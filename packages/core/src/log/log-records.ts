@@ -14,12 +14,8 @@ import { clusterIdBytesMax, snapshotIdBytesMax, nodesPerStoredMemberListMax } fr
  *   'l' index:u64be  one or more entries from that index on (entry-records.ts)
  */
 
-/**
- * Current log format. Format 1 stored one entry per record, and format 2 allows several. Format 1 logs are upgraded on
- * open.
- */
-export const logFormatVersion = 2;
-export const logFormatVersionMin = 1;
+/** The only log format that this build reads and writes. */
+const logFormatVersion = 2;
 
 export const hardStateStorageKey: Uint8Array = Buffer.from('h');
 export const logMetadataStorageKey: Uint8Array = Buffer.from('m');
@@ -108,18 +104,15 @@ export function encodeLogMeta(meta: LogMeta): Uint8Array {
 }
 
 /** Returns the format version of an encoded metadata record. */
-export function readLogFormat(value: Uint8Array): number | undefined {
+function readLogFormat(value: Uint8Array): number | undefined {
   return value[4];
 }
 
 export function decodeLogMeta(value: Uint8Array): LogMeta {
   const bytes = verifyChecksum(logMetadataStorageKey, value, 'log meta');
   const format = readLogFormat(bytes);
-  if (format === undefined || format < logFormatVersionMin || format > logFormatVersion) {
-    throw new LockstepError(
-      'failed-precondition',
-      `log has format ${format}; this build supports ${logFormatVersionMin} to ${logFormatVersion}`,
-    );
+  if (format !== logFormatVersion) {
+    throw new LockstepError('failed-precondition', `log has format ${format}; this build supports ${logFormatVersion}`);
   }
   const fields = parseObject(JSON.parse(bytes.toString('utf8', 5)), 'log meta');
   const identity = parseObject(fields['identity'], 'identity');

@@ -243,36 +243,19 @@ describe('log format versions', () => {
     return meta?.[4];
   }
 
-  test('reads a format 1 log and upgrades it', async () => {
-    const directory = await formatOneLog();
-    const { stored, store } = await openIn(directory);
-    const old = [2, 3].map((index) => createEntry(index, 1, 4)).concat({ ...createEntry(4, 2, 4), type: 'control' });
-    expect(stored.tail).toEqual(old);
-    expect(stored.hardState).toEqual(createHardState(2, 0, 3));
-    expect(stored.snapshot).toEqual(createSnapshotMeta(1, 1));
-    await writeBatches(store, createBatch({ entries: createEntries(5, 7, 2) }));
-    await writeBatches(store, createBatch({ truncateFrom: createEntry(4, 3).index, entries: createEntries(4, 6, 3) }));
-    expect(await readRange(store, { from: 2, until: 9 })).toEqual([...old.slice(0, 2), ...createEntries(4, 6, 3)]);
-    await compactLog(store, createSnapshotMeta(2, 1));
-    await store.close();
-    expect(await formatByte(directory)).toBe(2);
-    const again = await openIn(directory);
-    expect(again.stored.tail).toEqual([...old.slice(1, 2), ...createEntries(4, 6, 3)]);
-  });
-
-  test('rejects a newer format without changing the log', async () => {
+  test.each([1, 3])('rejects format %i without changing the log', async (format) => {
     const directory = await formatOneLog();
     const database = openRawDatabase(directory);
     const meta = Buffer.from(formatOne.at(-1)?.[1] ?? '', 'hex');
-    meta[4] = 3;
+    meta[4] = format;
     meta.writeUInt32LE(crc32(meta.subarray(4), crc32(Buffer.from('m'))), 0);
     await database.put(Buffer.from('m'), meta, { sync: true });
     await database.close();
     await expect(openIn(directory)).rejects.toMatchObject({
       code: 'failed-precondition',
-      message: 'log has format 3; this build supports 1 to 2',
+      message: `log has format ${format}; this build supports 2`,
     });
-    expect(await formatByte(directory)).toBe(3);
+    expect(await formatByte(directory)).toBe(format);
   });
 });
 

@@ -21,7 +21,6 @@ import {
   snapshotChunkBytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
-import { decodeMessages } from './peer-codec.ts';
 import { encodeHello } from './hello.ts';
 import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';
@@ -178,22 +177,6 @@ async function expectConnectivity(a: TestNode, b: TestNode): Promise<void> {
   await until(() => arrived(a) && arrived(b));
 }
 
-test.for([
-  { versionMax: 3, expected: { kind: 'read-index', from: n1, id: 7 } },
-  { versionMax: 4, expected: { kind: 'read-index', from: n1, id: 7, term: 5 } },
-])('sends a ReadIndex request that peer protocol $versionMax can decode', async ({ versionMax, expected }) => {
-  const a = await start(n1);
-  a.peers.setPeers([at(n3, 1)]);
-  const call = rawReceive(a.port, getTls(n3));
-  const frames: Buffer[] = [];
-  call.on('data', (frame: Buffer) => frames.push(frame));
-  call.write(toBuffer(encodeHello({ clusterId: 'c1', node: n3, incarnation: 103, versionMin: 3, versionMax })));
-  await until(() => frames.length === 1);
-  a.peers.send(n3, [{ kind: 'read-index', from: n1, id: 7, term: Term(5) }]);
-  await until(() => frames.length === 2);
-  expect(frames.slice(1).flatMap((frame) => decodeMessages(frame))).toEqual([expected]);
-});
-
 describe('gRPC peers refuse', () => {
   test('a connection without TLS, one without a certificate, one with a key that is not pinned', async () => {
     const [a, b] = await startPair();
@@ -253,7 +236,7 @@ describe('gRPC peers refuse', () => {
 
   test('a malformed hello, or one with the wrong cluster, node or protocol version', async () => {
     const [a, b] = await startPair();
-    const hello = { clusterId: 'c1', node: n3, incarnation: 103, versionMin: 3, versionMax: 3 };
+    const hello = { clusterId: 'c1', node: n3, incarnation: 103, versionMin: 4, versionMax: 4 };
     const refused = async (frame: Uint8Array): Promise<string> => {
       const call = rawReceive(a.port, getTls(n3));
       call.write(toBuffer(frame));
@@ -270,11 +253,11 @@ describe('gRPC peers refuse', () => {
       "7 PERMISSION_DENIED: the certificate is node 3's, but the hello says node 2",
     );
     const isOld = 'runs a build of Lockstep that is too old and must be upgraded';
-    expect(await refused(encodeHello({ ...hello, versionMin: 1, versionMax: 2 }))).toBe(
-      `9 FAILED_PRECONDITION: node 3 supports peer protocol 1 to 2, this node 3 to 4: that node ${isOld}`,
+    expect(await refused(encodeHello({ ...hello, versionMin: 1, versionMax: 3 }))).toBe(
+      `9 FAILED_PRECONDITION: node 3 supports peer protocol 1 to 3, this node 4 to 4: that node ${isOld}`,
     );
     expect(await refused(encodeHello({ ...hello, versionMin: 5, versionMax: 9 }))).toBe(
-      `9 FAILED_PRECONDITION: node 3 supports peer protocol 5 to 9, this node 3 to 4: this node ${isOld}`,
+      `9 FAILED_PRECONDITION: node 3 supports peer protocol 5 to 9, this node 4 to 4: this node ${isOld}`,
     );
     expect(await refused(Buffer.from('garbage'))).toBe('3 INVALID_ARGUMENT: peer frame: is not a hello');
     expect(await refused(Buffer.alloc(0))).toBe('3 INVALID_ARGUMENT: peer frame: ends within kind');

@@ -3,7 +3,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
-import { decodeHello } from './hello.ts';
 import { removedPeerDisconnectDelayMs, handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusedConnectionLogger } from './peer-log.ts';
@@ -166,7 +165,7 @@ class PeerConnections {
         this.refuse(from, error);
         return;
       }
-      stream = this.#startSending(from, decodeHello(frame).versionMax);
+      stream = this.#startSending(from);
     });
     call.on('end', () => stream?.close('the peer ended the stream'));
     call.on('cancelled', () => {
@@ -215,7 +214,7 @@ class PeerConnections {
     return new ReceivingStream({ self, peer, dialer: this.#dialer, verifyHello, events, log, random });
   }
 
-  #startSending(from: AuthenticatedPeerCall<FrameStream>, peerVersionMax: number): SendingStream {
+  #startSending(from: AuthenticatedPeerCall<FrameStream>): SendingStream {
     const { self, log, events } = this.#options;
     const { node, call } = from;
     this.#sending.get(node)?.close('the peer opened another stream');
@@ -223,7 +222,7 @@ class PeerConnections {
       if (this.#sending.get(node) === stream) this.#sending.delete(node);
       events.onDisconnected(node);
     };
-    const stream = new SendingStream({ node, call, log, peerVersionMax, onClose });
+    const stream = new SendingStream({ node, call, log, onClose });
     this.#sending.set(node, stream);
     stream.sendHello(buildHelloFrame(self));
     stream.send(events.greeting?.(node) ?? []);

@@ -40,12 +40,9 @@ export const encodedClusterIdBytesMax = 64;
  */
 export const smallEntryCopyThresholdRatio = 0.25;
 
-/** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
-export const peerProtocolVersionMin = 3;
+/** Oldest supported peer protocol version. */
+export const peerProtocolVersionMin = 4;
 export const peerProtocolVersionMax = 4;
-
-/** First peer protocol version in which a ReadIndex request has a term. Older nodes cannot decode such a request. */
-export const readIndexTermProtocolVersion = 4;
 
 /** Maximum size of a snapshot chunk. Amortizes per-message overhead without stalling the event loop. */
 export const snapshotChunkBytesMax: number = 256 * KiB;

@@ -235,7 +235,6 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
       fc.record({ kind: fc.constant('appended' as const), index: u53, term: u53, firstOrdinal: u53 }),
     ),
   }),
-  fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53 }),
   fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53, term: u53.map(Term) }),
   fc.record({ kind: fc.constant('clock-request' as const), from: nodeId, id: u53 }),
   fc.record({ kind: fc.constant('clock' as const), from: nodeId, id: u53, wallMs: u53 }),
@@ -354,7 +353,7 @@ describe('frame validation', () => {
     ],
     [
       'an id above the safe integers',
-      [0x4d, 1, 0, 0, 0, 34, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 32, 0],
+      [0x4d, 1, 0, 0, 0, 37, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 32, 0],
       `id is above ${Number.MAX_SAFE_INTEGER}`,
     ],
     [
@@ -544,7 +543,14 @@ describe('a frame', () => {
       'node 1 sent a message for node 3 to node 2',
     );
     for (const kind of ['propose', 'read-index', 'leader-request'] as const) {
-      const message = { kind, from: NodeId(3), id: 1, transactions: [], ask: { kind: 'members' } as const };
+      const message = {
+        kind,
+        from: NodeId(3),
+        id: 1,
+        term: Term(1),
+        transactions: [],
+        ask: { kind: 'members' } as const,
+      };
       expect(() => requireMessagesMatchConnection([message], link)).toThrow('in the name of node 3');
     }
   });

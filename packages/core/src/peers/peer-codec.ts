@@ -24,12 +24,11 @@ import { readTimeMessage, writeTimeMessage } from './time-codec.ts';
  *   message  := 1..13 from:u53 to:u53 term:u53 body      a Raft message, numbered as in `raftTypes`
  *            |  32 from:u53 id:u53 count:u32 bytes*      propose
  *            |  33 id:u53 (0 index:u53 term:u53 ordinal:u53 | 1 reason:u8)
- *            |  34 from:u53 id:u53                       read-index
  *            |  35 id:u53 (0 index:u53 timeMs:u53 | 1 reason:u8)
  *            |  36 from:u53 sequence:u53 about:u8 id:u53 bytes    sealed: a frame of one message
- *            |  37 from:u53 id:u53 term:u53              read-index, since protocol 4
- *            |  38 id:u53 index:u53 timeMs:u53 stepMs:u53  a confirmed read during a clock step, since fact version 9
- *            |  39 from:u53 id:u53 wallMs:u53 stepMs:u53   clock with a delayed step, since fact version 9
+ *            |  37 from:u53 id:u53 term:u53              read-index
+ *            |  38 id:u53 index:u53 timeMs:u53 stepMs:u53  a confirmed read during a clock step
+ *            |  39 from:u53 id:u53 wallMs:u53 stepMs:u53   clock with a delayed step
  *            |  40 from:u53 id:u53                       clock-ask
  *            |  41 from:u53 id:u53 wallMs:u53            clock
  *            |  42 from:u53 id:u53 ask                   see leader-request-codec.ts
@@ -73,9 +72,8 @@ const voteRepliesWithCommit = { 11: 'pre-vote-reply', 12: 'vote-reply' } as cons
 const snapshotMemberListKind = 13;
 const proposeKind = 32;
 const proposedKind = 33;
-const readIndexKind = 34;
 const sealedKind = 36;
-const readIndexWithTermKind = 37;
+const readIndexKind = 37;
 const leaderRequestKind = 42;
 const leaderResponseKind = 43;
 
@@ -207,10 +205,10 @@ function writeProposed(writer: FrameWriter, outcome: Extract<PeerMessage, { kind
 }
 
 function writeReadIndex(writer: FrameWriter, { from, id, term }: Extract<PeerMessage, { kind: 'read-index' }>): void {
-  writer.u8(term === undefined ? readIndexKind : readIndexWithTermKind);
+  writer.u8(readIndexKind);
   writer.u53('from', from);
   writer.u53('id', id);
-  if (term !== undefined) writer.u53('term', term);
+  writer.u53('term', term);
 }
 
 function writeRaft(writer: FrameWriter, message: Message): void {
@@ -279,8 +277,6 @@ function readMessage(reader: FrameReader): PeerMessage {
     case proposedKind:
       return { kind: 'proposed', id: reader.u53('id'), outcome: readProposed(reader) };
     case readIndexKind:
-      return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id') };
-    case readIndexWithTermKind:
       return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id'), term: reader.term('term') };
     case leaderRequestKind:
       return {

@@ -26,8 +26,8 @@ export type PeerMessage =
         | { readonly kind: 'appended'; readonly index: number; readonly term: number; readonly firstOrdinal: number }
         | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
     }
-  /** `term` is the sender's term. It is absent on a connection that uses peer protocol 3. */
-  | { readonly kind: 'read-index'; readonly from: NodeId; readonly id: number; readonly term?: Term }
+  /** `term` is the sender's term. */
+  | { readonly kind: 'read-index'; readonly from: NodeId; readonly id: number; readonly term: Term }
   | {
       readonly kind: 'read-index-reply';
       readonly id: number;

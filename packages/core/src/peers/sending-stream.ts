@@ -1,7 +1,7 @@
 import { status, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
 import { type Frame, packFrames } from './pack-frames.ts';
-import { appendQueueBytesMax, peerQueueBytesMax, readIndexTermProtocolVersion } from './limits.ts';
+import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';
 
@@ -14,7 +14,6 @@ export class SendingStream {
   readonly node: NodeId;
   readonly #call: FrameStream;
   readonly #log: PeerLog;
-  readonly #peerVersionMax: number;
   readonly #onClose: (stream: SendingStream) => void;
   #queuedBytes = 0;
   #isDropping = false;
@@ -24,14 +23,11 @@ export class SendingStream {
     readonly node: NodeId;
     readonly call: FrameStream;
     readonly log: PeerLog;
-    /** Newest protocol version that the peer supports. */
-    readonly peerVersionMax: number;
     readonly onClose: (stream: SendingStream) => void;
   }) {
     this.node = options.node;
     this.#call = options.call;
     this.#log = options.log;
-    this.#peerVersionMax = options.peerVersionMax;
     this.#onClose = options.onClose;
     this.#log({ kind: 'connected', node: this.node, direction: 'sending' });
   }
@@ -41,9 +37,7 @@ export class SendingStream {
    * Closes the stream if the queue exceeds `peerQueueBytesMax`.
    */
   send(messages: readonly PeerMessage[]): void {
-    const supported =
-      this.#peerVersionMax < readIndexTermProtocolVersion ? messages.map(removeReadIndexTerm) : messages;
-    const sendable = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(supported) : supported;
+    const sendable = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(messages) : messages;
     const tooLarge = (message: PeerMessage, bytes: number): void => {
       this.#log({
         kind: 'dropping',
@@ -92,8 +86,4 @@ export class SendingStream {
 
 function carriesEntries(message: PeerMessage): boolean {
   return message.kind === 'raft' && message.message.type === 'append' && message.message.entries.length > 0;
-}
-
-function removeReadIndexTerm(message: PeerMessage): PeerMessage {
-  return message.kind === 'read-index' ? { kind: 'read-index', from: message.from, id: message.id } : message;
 }

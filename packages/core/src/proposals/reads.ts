@@ -57,8 +57,7 @@ export class ReadIndexQueue {
   #nextId: number;
   #refusedBy: NodeId | undefined;
   /**
-   * The term of each peer's latest heartbeat or append on its current connection. A leader with peer protocol 3 gets
-   * no term, and counts any request as proof that the follower's term is not later than its own. So the term must not
+   * The term of each peer's latest heartbeat or append on its current connection. The term of a request must not
    * come from an earlier connection, which an attacker with the leader's TLS key may have made.
    */
   readonly #leaderTerms = new Map<NodeId, Term>();
@@ -83,7 +82,7 @@ export class ReadIndexQueue {
   }
 
   /** Handles a follower's ReadIndex request. Unless it has this node's term, a round of heartbeats confirms it. */
-  receive(node: NodeId, id: number, term: Term | undefined): void {
+  receive(node: NodeId, id: number, term: Term): void {
     if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
     const { core, leadership, time, acceptsRaftFrom } = this.#options;
     const index = leadership.isReady() && acceptsRaftFrom(node) ? core.confirmFollowerRead(node, term) : undefined;

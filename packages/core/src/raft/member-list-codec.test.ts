@@ -69,7 +69,7 @@ describe('member list decoding', () => {
     expect(() => decodeMembers(Uint8Array.of(3, 0, 0))).toThrow('has format 3, this version reads formats 1 and 2');
   });
 
-  test('uses format 2, which older builds cannot read, only for regions', () => {
+  test('uses format 2 only for regions', () => {
     const plain = { index: LogIndex(3), epoch: 0, members: [createMember()], removed: [] };
     const members = [{ ...createMember(), region: 'east' }];
     const withRegions = { ...plain, members, primaryRegion: 'east', nextPrimaryRegion: 'west' };

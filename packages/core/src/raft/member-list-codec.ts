@@ -23,8 +23,8 @@ import type { Member, MemberList, PrimaryRegionRecord, RemovedMember } from './t
  *   member    += region:str
  *   primary   := primaryRegion:str nextPrimaryRegion:str
  *
- * These layouts are persisted in logs and snapshots, so any change needs a new format number. Builds before fact version
- * 6 read only format 1, so format 2 is written only for a value that needs it.
+ * These layouts are persisted in logs and snapshots, so any change needs a new format number. Format 2
+ * is written only for a value that needs it.
  */
 type Format = 1 | 2;
 

@@ -155,9 +155,9 @@ export class Raft {
    * heartbeat reply: the follower had not voted in a later term. If the follower and this node are a quorum, no other
    * leader can have been elected before the reads arrived (Raft thesis §6.4).
    *
-   * @param term - The follower's term when it sent the request, or undefined if the request has none.
+   * @param term - The follower's term when it sent the request.
    */
-  confirmFollowerRead(follower: NodeId, term: Term | undefined): LogIndex | undefined {
+  confirmFollowerRead(follower: NodeId, term: Term): LogIndex | undefined {
     const core = this.#core;
     if (term !== core.term) return undefined;
     if (core.role !== 'leader' || core.transferee !== noNodeId || !hasCommittedInTerm(core)) return undefined;

@@ -254,7 +254,6 @@ describe("a follower's request", () => {
   test.for([
     { name: 'a later term', term: Term(2) },
     { name: 'an earlier term', term: Term(0) },
-    { name: 'no term', term: undefined },
   ])('confirms nothing if it has $name', ({ term }) => {
     expect(createElectedCluster([1, 2, 3]).raft(1).confirmFollowerRead(NodeId(2), term)).toBeUndefined();
   });

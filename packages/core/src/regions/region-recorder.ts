@@ -8,13 +8,10 @@ import type { Raft } from '../raft/raft.ts';
 import type { Member, Membership } from '../raft/types.ts';
 import { getIntendedPrimary, getMemberRegion, listRegions, listStandbyRegions, regionNamePattern } from './regions.ts';
 
-/** The first fact version whose builds can read a member list with regions. */
-export const regionsFactVersion = 6;
-
 export interface RegionRecorderOptions {
   readonly id: NodeId;
   readonly core: Raft;
-  readonly machine: Pick<StateMachine, 'neededVersion' | 'encoder'>;
+  readonly machine: Pick<StateMachine, 'encoder'>;
   readonly membership: () => Membership;
   readonly changes: MembershipChanges;
   readonly getReport: (node: NodeId) => Pick<MemberStatusReport, 'region'> | undefined;
@@ -32,9 +29,7 @@ export function recordRegions(options: RegionRecorderOptions): void {
   if (!core.hasCommittedInTerm || core.isMembershipPending || isJointConfiguration(membership())) return;
   const change = planMemberUpdates(options) ?? planInitialPrimary(options);
   if (change === undefined || machine.encoder() === undefined) return;
-  // A restore of an old snapshot lowers the fact version, but the member list keeps its format.
-  const isReadable = listRegions(membership()).length > 0 || (machine.neededVersion?.() ?? 0) >= regionsFactVersion;
-  if (isReadable) changes.append(buildMembershipChange(change), () => undefined);
+  changes.append(buildMembershipChange(change), () => undefined);
 }
 
 function planMemberUpdates(options: RegionRecorderOptions): RequestedMembershipChange | undefined {

@@ -26,13 +26,11 @@ const ids = [...east, ...west].map(NodeId);
 class TwoRegions {
   readonly nodes = new TestNodes(0);
   readonly steps: AutopilotStep[] = [];
-  factVersion: number;
   /** Autopilot's steps of this kind are never approved. */
   heldKind: AutopilotStep['kind'] | undefined;
   readonly #options: TestNodeOptions;
 
-  constructor({ factVersion = 6, ...options }: TestNodeOptions & { readonly factVersion?: number } = {}) {
-    this.factVersion = factVersion;
+  constructor(options: TestNodeOptions = {}) {
     const autopilot: AutopilotHost = {
       rules: () => ({
         lastContactMs: 3_000,
@@ -52,10 +50,8 @@ class TwoRegions {
   }
 
   start(id: number, options: TestNodeOptions = {}): void {
-    const machine = Object.assign(new TestStateMachine(NodeId(id)), { neededVersion: () => this.factVersion });
     const identity = { region: east.includes(id) ? 'east' : 'west', incarnation: getTestIncarnation(id) };
-    const build = { supportedVersion: 6, program: '' };
-    this.nodes.start(NodeId(id), ids, { ...this.#options, ...identity, build, machine, ...options });
+    this.nodes.start(NodeId(id), ids, { ...this.#options, ...identity, ...options });
   }
 
   /** Restarts a node as an attacker with its disk would: it reports that it is unsealed, but cannot prove it. */
@@ -115,14 +111,6 @@ describe('the first primary', () => {
     expect(getMemberRegion(cluster.membership, NodeId(5))).toBe('west');
     cluster.requestSwitch('west');
     expect(cluster.waitForPrimary('west').membership).toMatchObject({ voters: west, learners: east });
-  });
-
-  test('and the regions are not recorded while older builds may read the log', () => {
-    const cluster = new TwoRegions({ factVersion: 5 });
-    cluster.nodes.time.pass(10_000);
-    expect(cluster.plan('east').blocker).toContain('no member is in region "east"');
-    cluster.factVersion = 6;
-    cluster.waitForPrimary('east');
   });
 });
 
@@ -268,12 +256,10 @@ test.each([
   ['north', undefined],
   ['west', 'west'],
 ])('a member without a region or the keys that claims %s is recorded in %s', (region, recorded) => {
-  const cluster = new TwoRegions({ factVersion: 5 });
-  cluster.nodes.time.pass(3_000);
+  const cluster = new TwoRegions();
   cluster.start(6, { ...cluster.nodes.crash(6), region: undefined });
   cluster.nodes.time.pass(3_000);
   runMembershipChange(cluster.nodes, cluster.nodes.leader(), { steps: [{ kind: 'add-learner', node: NodeId(6) }] });
-  cluster.factVersion = 6;
   cluster.waitForPrimary('east').impersonate(6, { region });
   cluster.nodes.time.pass(10_000);
   expect(getMemberRegion(cluster.membership, NodeId(6))).toBe(recorded);

@@ -82,10 +82,9 @@ export class OutgoingSnapshots {
   }
 
   #open(to: NodeId, done: (meta: SnapshotMeta | undefined) => void): void {
-    const { clock, disk, enter, feed, machine, timings } = this.#options;
+    const { clock, enter, feed, machine, timings } = this.#options;
     this.#byPeer.set(to, { step: 'opening', index: feed.applied });
-    const reader = { node: to, supportedVersion: disk.getReport(to)?.build.supportedVersion ?? 0 };
-    machine.takeSnapshot(reader, (snapshot) =>
+    machine.takeSnapshot({ node: to }, (snapshot) =>
       enter(() => {
         const meta = snapshot === undefined ? undefined : this.#buildMeta(snapshot);
         if (snapshot === undefined || meta === undefined) {

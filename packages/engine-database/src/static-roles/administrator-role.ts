@@ -2,7 +2,6 @@
 // apply.ts), so the connection keeps working. The role must be the only one that rotates that password.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { findConnection, requireConnection } from '../connections/find-connection.ts';
 import { withTemporaryDatabase } from '../connections/open-databases.ts';
@@ -31,7 +30,6 @@ export function linkAdministratorRole(
   if (before !== undefined && before.connection !== role.connection) requireOrdinaryRole(call, before);
   const connection = requireConnection(call.state, role.connection);
   if (!usesAdministrator(role, connection)) return { facts: [], warnings: [] };
-  requireFactVersion(call, 6, "a static role for the connection's administrator");
   const obstacle = findObstacle({ ...role, isRotatedBySource: before?.isRotatedBySource ?? false }, connection);
   if (obstacle !== undefined)
     throw new LockstepError(

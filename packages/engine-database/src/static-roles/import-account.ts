@@ -54,7 +54,7 @@ async function finishFirstRotation(call: Call, role: StaticRole): Promise<Decisi
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
     return {
-      facts: [{ type: 'staticRoleDeleted', name, isRejected: call.factVersion >= 6 }],
+      facts: [{ type: 'staticRoleDeleted', name, isRejected: true }],
       ignoresConflicts: 'the client is told that the role was not created',
       refusal,
       reply: {},

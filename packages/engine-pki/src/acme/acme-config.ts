@@ -9,7 +9,6 @@ import {
   type FieldValues,
   refuseNull,
 } from '@lockstep/contract/fields';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
@@ -129,9 +128,8 @@ export function writeAcmeConfig(call: Call, values: AcmeConfigParams): Decision<
     permittedRanges: values.challenge_permitted_ip_ranges ?? before.permittedRanges,
     excludedRanges: values.challenge_excluded_ip_ranges ?? before.excludedRanges,
   };
-  if (config.ttlSecondsMax !== 0) requireFactVersion(call, 6, 'max_ttl');
-  checkIpRanges(call, 'challenge_permitted_ip_ranges', config.permittedRanges);
-  checkIpRanges(call, 'challenge_excluded_ip_ranges', config.excludedRanges);
+  checkIpRanges('challenge_permitted_ip_ranges', config.permittedRanges);
+  checkIpRanges('challenge_excluded_ip_ranges', config.excludedRanges);
   checkConfig(call, config);
   return { facts: [{ type: 'acmeConfigured', config }], reply: { data: formatConfig(config) } };
 }
@@ -168,8 +166,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
   }
 }
 
-function checkIpRanges(call: Call, field: string, ranges: readonly string[]): void {
-  if (ranges.length > 0) requireFactVersion(call, 6, field);
+function checkIpRanges(field: string, ranges: readonly string[]): void {
   const invalid = ranges.find((range) => parseIpRange(range) === undefined);
   if (invalid !== undefined) throw fieldError(field, `contains "${invalid}", which is not an IP address or a network`);
 }

@@ -25,18 +25,6 @@ describe('refusals', () => {
     await expect(mount.request('list', 'keys')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('needs a finished upgrade', async () => {
-    const namespace = new TestNamespace();
-    namespace.addExternalKey('hsm:a');
-    namespace.factVersion = 8;
-    const mount = await namespace.mountRoot();
-    await expect(mount.request('write', 'root/generate/kms', root)).rejects.toThrow('finished upgrade');
-    const next = { next_external_key_ref: 'hsm:a' };
-    await expect(mount.request('write', 'config/rotation', next)).rejects.toThrow('finished upgrade');
-    await namespace.mountChild('child', 'root', 9);
-    expect(await mount.state.readable.keys({ prefix: 'child-ca/', limit: 1 })).toEqual([]);
-  });
-
   test('does not sign after the reference is pointed at another key, or its grant is removed', async () => {
     const namespace = new TestNamespace();
     namespace.addExternalKey('hsm:a');

@@ -2,8 +2,6 @@
 import { hash } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { derivePublicKey } from '@lockstep/x509/import-key';
 import { type PublicKey, readPublicKey } from '@lockstep/x509/public-key';
@@ -14,7 +12,6 @@ export type ExternalKeyRecord = CaKey & { readonly external: ExternalCaKey };
 
 /** Returns the record of the key that `reference` names. Throws unless the key is granted to the mount. */
 export function buildExternalKeyRecord(call: Call, reference: string, name: string): ExternalKeyRecord {
-  requireFactVersion(call, externalKeysFactVersion, 'a CA with an external key');
   const { publicKey } = call.cluster.getExternalKey(reference);
   const { type, bits } = parseSpki(publicKey);
   const external = { reference, publicKey, fingerprint: hash('sha256', publicKey, 'hex') };

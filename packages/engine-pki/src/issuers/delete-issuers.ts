@@ -29,14 +29,13 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
   return {
-    facts: await buildIssuerDeletionFacts(call, before.issuers, [found]),
+    facts: await buildIssuerDeletionFacts(before.issuers, [found]),
     reply: isDefault ? { warnings: [warning] } : {},
   };
 }
 
 /** Builds the facts that delete issuers. A remaining issuer with the same subject and key keeps their revocations. */
 export async function buildIssuerDeletionFacts(
-  call: Pick<Call, 'factVersion'>,
   all: readonly IssuerEntry[],
   deleted: readonly IssuerEntry[],
 ): Promise<readonly PkiFact[]> {
@@ -44,7 +43,7 @@ export async function buildIssuerDeletionFacts(
   const rest = await mapYielding(
     all.filter(({ id }) => !deletedIds.has(id)),
     (entry) => {
-      const former = call.factVersion >= 6 ? deleted.filter((other) => hasSameSubjectAndKey(entry, other)) : [];
+      const former = deleted.filter((other) => hasSameSubjectAndKey(entry, other));
       if (former.length === 0) return entry;
       const ids = [entry, ...former].flatMap(({ id, issuer }) => [id, ...issuer.record.formerIssuerIds]);
       return withRecordChanges(entry, { formerIssuerIds: [...new Set(ids)].slice(1) });

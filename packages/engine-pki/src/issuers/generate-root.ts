@@ -29,7 +29,6 @@ import { checkSignatureBits, type GenerateRootParams, getUriConstraintWarnings }
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 import { resolveKeyIdentifier } from './key-identifier.ts';
 import { getMountUrls, resolveUrls } from './load-issuer.ts';
-import { encodeTrust } from './trust-anchors.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
@@ -69,7 +68,7 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
     keyId: key.id,
     certificate,
     revocationSignatureAlgorithm: selectRootAlgorithm(values, key).name,
-    ...encodeTrust(call, 'generated'),
+    trust: 'generated',
   });
   const notAfterSeconds = validity.notAfterMs / 1000;
   const names = commonName === undefined ? [] : [commonName];

@@ -27,8 +27,8 @@ import {
 import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
-import { checkImportBeforeUpgrade, selectImportTrust } from './import-trust.ts';
-import { encodeTrust, isRoot, pinTrust } from './trust-anchors.ts';
+import { selectImportTrust } from './import-trust.ts';
+import { isRoot, resolveTrust } from './trust-anchors.ts';
 
 export type PemBundleParams = FieldValues<typeof pemBundleFields>;
 export const pemBundleFields = {
@@ -103,7 +103,7 @@ async function importBlocks(
   blocks: readonly PemBlock[],
   trustsRoots: boolean | undefined,
 ): Promise<Decision<PkiFact>> {
-  const { trust } = encodeTrust(call, selectImportTrust(call, trustsRoots));
+  const trust = selectImportTrust(call, trustsRoots);
   const before = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - blocks.length, before);
   const keys: ImportedKey[] = [];
@@ -120,7 +120,7 @@ async function importBlocks(
   for (const { record } of added) checkSuccessorImport(call.state, record);
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
   const trustedIds = trust === 'operator' ? issuers.map(({ id }) => id) : [];
-  const existing = await updateExistingIssuers(call, before.issuers, keys, trustedIds);
+  const existing = await updateExistingIssuers(before.issuers, keys, trustedIds);
   const changed = existing.filter((entry) => !before.issuers.includes(entry));
   const isUntrusted = trustsRoots === undefined && added.some(({ record }) => record.trust === 'none');
   const firstKey = keys.find((key) => key.added !== undefined);
@@ -135,7 +135,6 @@ async function importBlocks(
     ...(await buildIssuerChangeFacts(existing, added)),
     ...(signer === undefined ? [] : buildSetDefaultIssuerFacts(call, signer.id)),
   ];
-  await checkImportBeforeUpgrade(call, before.issuers, facts);
   return {
     facts,
     reply: buildReplyWithWarnings(
@@ -157,17 +156,16 @@ async function importBlocks(
 
 /** Links imported keys to the issuers that had none, and trusts the roots in `trustedIds`. Other entries keep their identity. */
 async function updateExistingIssuers(
-  call: Call,
   issuers: readonly IssuerEntry[],
   keys: readonly Omit<ImportedKey, 'added'>[],
   trustedIds: readonly string[],
 ): Promise<readonly IssuerEntry[]> {
-  return (await pinTrust(call, issuers)).map((entry) => {
+  return (await resolveTrust(issuers)).map((entry) => {
     const { record, certificate } = entry.issuer;
     const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
     const linked = key === undefined ? entry : withRecordChanges(entry, { keyId: key.id });
     return record.trust === 'none' && trustedIds.includes(entry.id)
-      ? withRecordChanges(linked, encodeTrust(call, 'operator'))
+      ? withRecordChanges(linked, { trust: 'operator' })
       : linked;
   });
 }
@@ -279,19 +277,17 @@ export async function importKey(call: Call, values: KeyImportParams, newId?: str
   await checkKeyName(call.state, values.key_name);
   const facts: readonly PkiFact[] = [
     { type: 'keyAdded', keyId: id, key: { ...added, name: values.key_name } },
-    ...(await buildKeyLinkFacts(call, before.issuers, { id, publicKey })),
+    ...(await buildKeyLinkFacts(before.issuers, { id, publicKey })),
   ];
-  await checkImportBeforeUpgrade(call, before.issuers, facts);
   return { facts, reply: { data } };
 }
 
 /** Returns the facts that give a new key to the issuers that have its public key, and no key yet. */
 export async function buildKeyLinkFacts(
-  call: Call,
   issuers: readonly IssuerEntry[],
   key: Omit<ImportedKey, 'added'>,
 ): Promise<readonly PkiFact[]> {
-  const updated = await updateExistingIssuers(call, issuers, [key], []);
+  const updated = await updateExistingIssuers(issuers, [key], []);
   // Without a linked issuer the key cannot affect trust. An import from Vault sends the key first, and its issuer afterwards.
   const isLinked = updated.some(({ issuer }) => issuer.record.keyId === key.id);
   return updated.filter((entry) => isLinked && !issuers.includes(entry)).map(buildUpdateFact);

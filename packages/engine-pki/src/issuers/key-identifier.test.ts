@@ -39,7 +39,7 @@ async function importRoot(keyId: string): Promise<{ readonly mount: EngineHarnes
 }
 
 const renewal = { common_name: 'root', issuer_name: 'new', ttl: '48h' };
-/** An identifier that is not the SHA-1 hash of the key, like those of earlier builds. */
+/** An identifier that is not the SHA-1 hash of the key. */
 const otherKeyId = 'ab'.repeat(20);
 
 test.each(['ec', 'rsa', 'ed25519'])('a new %s key is identified by its SHA-1 hash, as in Vault', async (key_type) => {

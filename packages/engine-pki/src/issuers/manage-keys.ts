@@ -101,7 +101,7 @@ export async function generateCaKey(call: Call, values: GenerateKeyValues): Prom
       : { private_key: formatPrivateKey(key.exportedKey, { format: 'pem', private_key_format: '' }) };
   return {
     isSecret: key.exportedKey !== undefined,
-    facts: [...key.facts, ...(isExternal ? await buildKeyLinkFacts(call, before.issuers, key) : [])],
+    facts: [...key.facts, ...(isExternal ? await buildKeyLinkFacts(before.issuers, key) : [])],
     reply: {
       data: {
         key_id: key.id,

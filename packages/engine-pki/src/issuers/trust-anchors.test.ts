@@ -130,22 +130,6 @@ test("a certificate for a revoked root's key does not hide the revocation from a
   expect(await readIssuerId(child)).not.toBe(childId);
 });
 
-test("an upgrade keeps the trust in the roots of the mount's own CAs, and in no other", async () => {
-  const space = new TestNamespace();
-  space.factVersion = 5;
-  const { mount, csr } = await mountIntermediate(space);
-  await write(mount, 'issuer/default', { manual_chain: 'self' });
-  await write(mount, 'issuers/import/cert', { certificate: hostile.root });
-  expect(await readRoots(mount)).toEqual([offline.root]);
-  space.caller = withoutSudo;
-  const crossSigned = { certificate: await hostile.sign(csr) };
-  await expect(write(mount, 'intermediate/set-signed', crossSigned)).rejects.toThrow('needs a finished upgrade');
-  await write(mount, 'intermediate/set-signed', { certificate: await offline.sign(csr) });
-  space.factVersion = 6;
-  await write(mount, 'intermediate/set-signed', crossSigned);
-  expect([await readRoots(mount), await readOrigins(mount)]).toEqual([[offline.root], ['inherited']]);
-});
-
 test("an import from Vault's storage trusts only the roots of the mount's own CAs", async () => {
   const mount = new TestNamespace().mount('pki');
   await write(mount, `import/keys/${randomUUID()}`, { pem_bundle: offline.key });

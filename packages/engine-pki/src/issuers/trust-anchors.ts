@@ -1,9 +1,7 @@
 // Decides which of a mount's roots are trust anchors. As in Vault, importing a certificate only makes it available for chains.
-import type { Call } from '@lockstep/contract/engine';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
-import type { Issuer } from '../facts.generated.ts';
 import { buildIssuerChain, findParentIssuers, type IssuerEntry, withRecordChanges } from './issuer-chains.ts';
 
 const trustOrigins = ['generated', 'parent', 'operator', 'inherited'] as const;
@@ -23,25 +21,11 @@ export async function listTrustAnchors(issuers: readonly IssuerEntry[]): Promise
   });
 }
 
-/** Returns the field that stores the trust in a root. Older builds would drop it, so it stays absent until the upgrade. */
-export const encodeTrust = (
-  { factVersion }: Pick<Call, 'factVersion'>,
-  trust: TrustOrigin | 'none',
-): Pick<Issuer, 'trust'> => ({ trust: factVersion >= 6 ? trust : undefined });
-
 /**
- * Returns the issuers with the trust that they have now. An import stores it, so that a new key or cross certificate cannot
- * make a root an inherited anchor.
+ * Sets the trust of the roots from Vault. Those of the CAs whose keys the mount has are inherited. An import stores the
+ * result, so that a new key or cross certificate cannot change it.
  */
-export async function pinTrust(
-  { factVersion }: Pick<Call, 'factVersion'>,
-  issuers: readonly IssuerEntry[],
-): Promise<readonly IssuerEntry[]> {
-  return factVersion >= 6 ? await resolveTrust(issuers) : issuers;
-}
-
-/** Sets the trust of the roots from Vault or an older build. Those of the CAs whose keys the mount has are inherited. */
-async function resolveTrust(issuers: readonly IssuerEntry[]): Promise<readonly IssuerEntry[]> {
+export async function resolveTrust(issuers: readonly IssuerEntry[]): Promise<readonly IssuerEntry[]> {
   const roots = await filterYielding(issuers, (entry) => entry.issuer.record.trust === undefined && isRoot(entry));
   if (roots.length === 0) return issuers;
   const own = issuers.filter(({ issuer }) => issuer.record.keyId !== '');

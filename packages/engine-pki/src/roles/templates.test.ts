@@ -1,8 +1,6 @@
-import { randomBytes } from 'node:crypto';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import { harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
+import { harnessCaller } from '@lockstep/contract/try-engine';
 import { describe, expect, test } from 'vitest';
-import { pki } from '../engine.ts';
 import {
   issue,
   parseIssuedCertificate,
@@ -82,13 +80,3 @@ describe('a template matches nothing', () => {
     );
   });
 });
-
-test.each(['allowed_domains', 'allowed_uri_sans'])(
-  'refuses identity.login in %s until the upgrade is finished',
-  async (field) => {
-    const role = { [field]: '{{identity.login.auth_1.metadata.pod_name}}', [`${field}_template`]: true };
-    const mount = tryEngine(pki, { random: randomBytes, factVersion: 5 });
-    await expect(mount.request('write', 'roles/web', role)).rejects.toThrow('needs a finished upgrade');
-    await createMount(anna, role);
-  },
-);

@@ -1,7 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { requireTemplateSupport } from '@lockstep/contract/identity-template';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
@@ -55,8 +53,6 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
 
 function saveRole(call: Call, name: string, request: Role): Decision<PkiFact> {
   const { state } = call;
-  if (request.serial_number_source === 'json') requireFactVersion(call, 6, 'serial_number_source');
-  requireTemplateSupport(call, [...request.allowed_domains, ...request.allowed_uri_sans]);
   // `no_store` turns off `generate_lease`, because revoking a lease requires the stored certificate.
   const role = { ...checkRole(normalizeRole(request)), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [
@@ -88,7 +84,6 @@ function normalizeRole(role: Role): Role {
   return {
     ...role,
     issuer_ref: role.issuer_ref === '' ? roleFields.issuer_ref.initial : role.issuer_ref,
-    // The default is stored as empty, so that nodes of fact version 5 store the same record.
     serial_number_source: role.serial_number_source === 'json' ? 'json' : '',
     cn_validations: forms.length === 0 ? roleFields.cn_validations.initial : forms,
   };

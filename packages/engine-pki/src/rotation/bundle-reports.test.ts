@@ -1,11 +1,9 @@
-import { randomBytes } from 'node:crypto';
 import type { Caller } from '@lockstep/contract/engine';
-import { type EngineHarness, harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
+import { type EngineHarness, harnessCaller } from '@lockstep/contract/try-engine';
 import { bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
 import { bundleReportsPerCallerMax, lateReportersListedMax } from '@lockstep/x509/limits';
 import { parseFields } from '@lockstep/contract/fields';
 import { expect, test } from 'vitest';
-import { pki } from '../engine.ts';
 import { pkiFacts } from '../facts.generated.ts';
 import { dayMs, issueLeaf, read, readIssuerId, TestNamespace } from './rotation.fixture.ts';
 
@@ -140,8 +138,4 @@ test.each([
   await expect(new TestNamespace().mount('pki').request('write', 'trust-bundle/report', fields)).rejects.toThrow(
     message,
   );
-});
-
-test('refuses reports until the upgrade is finished', async () => {
-  await expect(report(tryEngine(pki, { random: randomBytes, factVersion: 5 }), 0)).rejects.toThrow('upgrade');
 });

@@ -2,7 +2,6 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireCaLifetimeWithinQuota } from '@lockstep/contract/scheduled-job';
@@ -49,7 +48,6 @@ const formatConfig = ({ isEnabled, ttlSeconds, parent, nextExternalKeyRef }: Rot
  * warning, so that they can be created in any order.
  */
 export async function writeRotationSettings(call: Call, values: RotationConfigParams): Promise<Decision<PkiFact>> {
-  requireFactVersion(call, 6, 'automatic CA rotation');
   if (values.parent === '') throw fieldError('parent', 'must be "self", "external" or the path of a mount');
   const before = readRotationConfig(call.state);
   const config = {

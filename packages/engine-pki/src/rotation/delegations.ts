@@ -2,7 +2,6 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, parseFields, refuseNulls, textField } from '@lockstep/contract/fields';
 import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -52,7 +51,6 @@ export const delegationFields: FieldSpecs<DelegationParams> = refuseNulls({
 
 /** Creates or replaces a delegation. It binds the mount's accessor, so a later mount at the same path gains nothing. */
 export async function writeDelegation(call: Call, { name, ...values }: DelegationParams): Promise<Decision<PkiFact>> {
-  requireFactVersion(call, 6, 'a delegation');
   checkResourceName('name', name);
   if (values.common_name === '') throw fieldError('common_name', 'must not be empty');
   const accessor = call.delegation.findAccessor(values.mount);

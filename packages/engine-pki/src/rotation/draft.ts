@@ -152,7 +152,7 @@ export class RotationDraft {
       expired.length > 0 ||
       this.call.state.rewoundMs(rotationStorageKey) > 0 ||
       this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
-    const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...chained, ...deleted], deleted) : [];
+    const chains = isChanged ? await buildIssuerDeletionFacts([...chained, ...deleted], deleted) : [];
     return {
       facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
       parentFacts: this.#parentFacts,

@@ -22,8 +22,8 @@ export function findSharedUrlIssuer({ state, now }: Call): ResolvedIssuer | unde
 }
 
 /** Marks the default issuer if the mount's new `urls` no longer show that its certificates name the shared paths. */
-export function buildSharedUrlFacts({ state, factVersion }: Call, urls: StoredUrls): readonly PkiFact[] {
-  if (factVersion < 6 || hasSharedPath(urls) || !hasSharedPath(getMountUrls(state))) return [];
+export function buildSharedUrlFacts({ state }: Call, urls: StoredUrls): readonly PkiFact[] {
+  if (hasSharedPath(urls) || !hasSharedPath(getMountUrls(state))) return [];
   const found = findIssuer(state, 'default');
   if (found === undefined) return [];
   return [{ type: 'issuerUpdated', issuerId: found.id, issuer: { ...found.issuer.record, hasSharedUrls: true } }];

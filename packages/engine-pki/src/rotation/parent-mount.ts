@@ -7,7 +7,6 @@ import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isSameKey } from '@lockstep/x509/public-key';
 import { formatIsoTime } from '../iso-time.ts';
 import { createIssuerRecord } from '../issuers/generate-root.ts';
-import { encodeTrust } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
 import { encodeCertificate, readParentIssuers } from './parent-issuers.ts';
 import { getLifetime, isCompromised, needsReplacement } from './plan.ts';
@@ -47,7 +46,7 @@ export async function followParent(draft: RotationDraft): Promise<void> {
   }
   for (const text of trusted) {
     const certificate = Buffer.from(text, 'base64');
-    const trust = parent.roots.includes(text) ? encodeTrust(call, 'parent') : undefined;
+    const trust = parent.roots.includes(text) ? { trust: 'parent' } : undefined;
     const held = draft.issuers.find(({ issuer }) => certificate.equals(issuer.record.certificate));
     if (held === undefined) {
       if (isMisdated(call, parseCertificate(certificate, 'issuer').notBeforeMs)) continue;

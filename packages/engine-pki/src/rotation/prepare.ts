@@ -24,7 +24,7 @@ import { addExternalKey, createCaKey, type ResolvedCaKey } from '../issuers/ca-k
 import { createIssuerRecord } from '../issuers/generate-root.ts';
 import type { IssuerEntry } from '../issuers/issuer-chains.ts';
 import { getIssuerSigningKey, getIssuerUrlExtensions } from '../issuers/load-issuer.ts';
-import { encodeTrust, findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
+import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { RotationDraft } from './draft.ts';
 import { findNextKey, needsExternalKey, requireNextKey } from './next-key.ts';
@@ -138,7 +138,7 @@ function addSuccessor(draft: RotationDraft, key: ResolvedCaKey, certificate: Uin
   return draft.addIssuer({
     ...createIssuerRecord({ name: '', keyId: key.id, certificate }),
     ...inheritSettings(draft),
-    ...(draft.config.parent === 'self' ? encodeTrust(draft.call, 'generated') : {}),
+    ...(draft.config.parent === 'self' ? { trust: 'generated' } : {}),
   });
 }
 

@@ -1,7 +1,5 @@
-import { randomBytes, X509Certificate } from 'node:crypto';
-import { tryEngine } from '@lockstep/contract/try-engine';
+import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { pki } from '../engine.ts';
 import { openssl } from '../openssl.fixture.ts';
 import { getStringField } from '../pki-mount.fixture.ts';
 import {
@@ -278,13 +276,5 @@ describe('rules', () => {
     const warnings = [expect.stringContaining('fail when it expires: pinned;')];
     expect((await root.request('write', 'roles/pinned', { issuer_ref: 'first' })).warnings).toEqual(warnings);
     expect((await root.request('read', 'rotation')).warnings).toEqual(warnings);
-  });
-
-  test.each([
-    ['config/rotation', {}],
-    ['delegations/child', { mount: 'child', common_name: 'CA', max_ttl: '1h' }],
-  ])('%s needs a finished upgrade', async (path, fields) => {
-    const mount = tryEngine(pki, { random: randomBytes, factVersion: 5 });
-    await expect(mount.request('write', path, fields)).rejects.toThrow('needs a finished upgrade');
   });
 });

@@ -3,7 +3,6 @@ import { generateKeyPairSync, type KeyObject, randomBytes, X509Certificate } fro
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Call, Caller } from '@lockstep/contract/engine';
 import { createSoftwareExternalKey, type SoftwareExternalKey } from '@lockstep/contract/external-key.fixture';
-import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { type EngineHarness, harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from '../engine.ts';
 import { openssl } from '../openssl.fixture.ts';
@@ -26,7 +25,6 @@ export class TestNamespace {
   isStandbyAway = false;
   caller: Caller = harnessCaller;
   readonly from: NonNullable<Call['from']> = { address: '127.0.0.1', certificate: undefined };
-  factVersion: number = newestFactVersion;
 
   mount(path: string): EngineHarness {
     const { mounts, externalKeys, from, nowMs: startMs } = this;
@@ -35,7 +33,7 @@ export class TestNamespace {
     const requireStandby = async (): Promise<void> => {
       if (this.isStandbyAway) throw new LockstepError('failed-precondition', 'the standby is away');
     };
-    const current = { caller: { get: () => this.caller }, factVersion: { get: () => this.factVersion } };
+    const current = { caller: { get: () => this.caller } };
     const mount = tryEngine(
       pki,
       Object.defineProperties(

@@ -2,7 +2,6 @@
 import type { DelegatedRequest } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
 import { durationField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { isMisdated } from '@lockstep/x509/ca-time';
@@ -208,7 +207,6 @@ async function sign(
   const remainingSeconds = Math.floor((requireParentIssuer(call).issuer.certificate.notAfterMs - call.now) / 1000);
   const ttl = Math.min(ttlSeconds, delegation.max_ttl, remainingSeconds);
   const decision = await signIntermediate(call, { ...toSigningParams(delegation), csr, ttl, format: 'der' });
-  if (call.factVersion < externalKeysFactVersion) return decision;
   // The outage budget needs this record as soon as the mount rotates to an external key.
   const startMs = Math.floor(call.now / 1000) * 1000;
   const certified: PkiFact = { type: 'childCertified', name, startMs, endMs: startMs + ttl * 1000 };

@@ -136,16 +136,15 @@ export function readClusterConfig(call: Call): Decision<PkiFact> {
 export function writeClusterConfig(call: Call, values: ClusterConfig): Decision<PkiFact> {
   const before = getClusterAddress(call);
   const address = {
-    path: parseClusterUrl(call, 'path', values.path) ?? before.path,
-    aiaPath: parseClusterUrl(call, 'aia_path', values.aia_path) ?? before.aiaPath,
+    path: parseClusterUrl('path', values.path) ?? before.path,
+    aiaPath: parseClusterUrl('aia_path', values.aia_path) ?? before.aiaPath,
   };
   return { facts: [{ type: 'clusterConfigured', address }], reply: { data: formatClusterConfig(address) } };
 }
 
-function parseClusterUrl(call: Call, field: string, url: string | undefined): string | undefined {
+function parseClusterUrl(field: string, url: string | undefined): string | undefined {
   if (url === undefined || url === '') return url;
   if (!/^https?:\/\/[\x21-\x7e]+$/i.test(url) || !URL.canParse(url))
     throw new LockstepError('invalid-input', `invalid, non-URL ${field} given to cluster: ${url}`);
-  // Older nodes expect no final slash.
-  return call.factVersion >= 6 ? url : url.replace(/(?<!\/)\/+$/, '');
+  return url;
 }

@@ -11,7 +11,6 @@ import {
   type FieldValues,
   textField,
 } from '@lockstep/contract/fields';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
@@ -104,8 +103,8 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
     hasDeltas: values.enable_delta ?? old.hasDeltas,
     deltaSeconds: parseDuration('delta_rebuild_interval', values.delta_rebuild_interval ?? old.deltaSeconds),
     allowsExpiredRevocation: values.allow_expired_cert_revocation ?? old.allowsExpiredRevocation,
-    entriesMax: resolveEntriesMax(call, values.max_crl_entries, old.entriesMax),
-    texts: call.factVersion >= 6 ? texts : undefined,
+    entriesMax: resolveEntriesMax(values.max_crl_entries, old.entriesMax),
+    texts: texts,
   };
   const expirySeconds = parseDuration('expiry', values.expiry ?? before.expirySeconds);
   checkSettings(expirySeconds, settings);
@@ -116,10 +115,9 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
 }
 
 /** As in Vault, 0 keeps the limit. */
-function resolveEntriesMax(call: Call, requested: number | undefined, before: number | undefined): number | undefined {
+function resolveEntriesMax(requested: number | undefined, before: number | undefined): number | undefined {
   if (requested === undefined || requested === 0) return before;
   if (requested === crlEntriesMax) return undefined;
-  requireFactVersion(call, 6, 'max_crl_entries');
   return Math.max(requested, 0);
 }
 

@@ -92,5 +92,5 @@ export async function deleteExpiredIssuers(
   const cutoffMs = call.cluster.time().stableMs - work.issuerSafetySeconds * 1000;
   const expired = issuers.filter(({ id, issuer }) => id !== defaultId && issuer.certificate.notAfterMs < cutoffMs);
   if (expired.length === 0) return { facts: [], count: 0 };
-  return { facts: await buildIssuerDeletionFacts(call, issuers, expired), count: expired.length };
+  return { facts: await buildIssuerDeletionFacts(issuers, expired), count: expired.length };
 }

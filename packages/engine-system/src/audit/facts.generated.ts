@@ -47,10 +47,7 @@ export interface ChainHead {
   /** SHA-256 of the audit line, in base64url. */
   readonly hash: string;
   readonly timeMs: number;
-  /**
-   * Name of the node. A node that rejoins with a new data directory keeps its name, but not its ID.
-   * Requires fact version 4.
-   */
+  /** Name of the node. A node that rejoins with a new data directory keeps its name, but not its ID. */
   readonly nodeName: string;
 }
 export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import type { WritableState } from '@lockstep/contract/state';
 import { appendToWriteJournal, deleteWriteJournal, startWriteJournal } from './journal.ts';
 import {
   forwardedMountsKey,
@@ -10,7 +10,6 @@ import {
   readForwardedMounts,
   readSourceVaultUse,
   sourceVaultUseKey,
-  stateTrackingKey,
 } from './records.ts';
 import {
   type ForwardedMount,
@@ -54,9 +53,6 @@ export function applyForwardingFact(state: WritableState, fact: ForwardingFact):
       for (const key of fact.paths.map(mountStateKey))
         if (fact.state === '') state.delete(key);
         else state.put(key, new TextEncoder().encode(fact.state));
-      return undefined;
-    case 'stateTrackingStarted':
-      state.put(stateTrackingKey, emptyValue);
       return undefined;
     default:
       return fact satisfies never;

@@ -78,7 +78,7 @@ export const journalEndedCodec: wire.MessageCodec<JournalEnded> = wire.message({
   mount: wire.text(1),
 });
 
-/** The latest use of the source Vault for one kind and target. Requires fact version 5. */
+/** The latest use of the source Vault for one kind and target. */
 export interface SourceVaultUse {
   /**
    * "request" for a forwarded request, "token" for an accepted token of the source Vault, or "start" for the start of
@@ -102,7 +102,7 @@ export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = wire.messa
   timeMs: wire.uint(5),
 });
 
-/** Sets the migration state of mounts. The state outlasts the configuration of the source Vault. Requires fact version 6. */
+/** Sets the migration state of mounts. The state outlasts the configuration of the source Vault. */
 export interface MountStateSet {
   /** Mount paths with a trailing slash. */
   readonly paths: readonly string[];
@@ -114,12 +114,6 @@ export const mountStateSetCodec: wire.MessageCodec<MountStateSet> = wire.message
   state: wire.text(2),
 });
 
-/** Records that no mount was switched before fact version 6, so every switched mount has a stored state. */
-export interface StateTrackingStarted {
-}
-export const stateTrackingStartedCodec: wire.MessageCodec<StateTrackingStarted> = wire.message({
-});
-
 export type ForwardingFact =
   | ({ readonly type: 'sourceVaultConfigured' } & SourceVault)
   | ({ readonly type: 'sourceVaultRemoved' } & SourceVaultRemoved)
@@ -129,8 +123,7 @@ export type ForwardingFact =
   | ({ readonly type: 'writeJournaled' } & WriteJournaled)
   | ({ readonly type: 'journalEnded' } & JournalEnded)
   | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse)
-  | ({ readonly type: 'mountStateSet' } & MountStateSet)
-  | ({ readonly type: 'stateTrackingStarted' } & StateTrackingStarted);
+  | ({ readonly type: 'mountStateSet' } & MountStateSet);
 export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
   sourceVaultConfigured: [1, sourceVaultCodec],
   sourceVaultRemoved: [2, sourceVaultRemovedCodec],
@@ -141,7 +134,6 @@ export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec(
   journalEnded: [7, journalEndedCodec],
   sourceVaultUsed: [8, sourceVaultUseCodec],
   mountStateSet: [9, mountStateSetCodec],
-  stateTrackingStarted: [10, stateTrackingStartedCodec],
 });
 
 export interface StoredMounts {

@@ -14,9 +14,6 @@ export const sourceVaultStorageKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 export const sourceVaultUsePrefix = 'use/';
 
-/** Present if every switched mount has a stored state. */
-export const stateTrackingKey = 'tracks-states';
-
 export function mountStateKey(path: string): string {
   return `state/${path}`;
 }

@@ -27,7 +27,7 @@ export interface Lease {
    * that owns it.
    */
   readonly maxExpiresMs: number;
-  /** The links of the token that obtained the lease. Requires fact version 7. */
+  /** The links of the token that obtained the lease. */
   readonly links: readonly Link[];
 }
 export const leaseCodec: wire.MessageCodec<Lease> = wire.message({

@@ -169,7 +169,6 @@ export type NamespaceFact =
   | ({ readonly type: 'namespaceSwept' } & NamespaceReference)
   | ({ readonly type: 'namespaceQuotaSet' } & NamespaceQuotaSet)
   | ({ readonly type: 'namespaceAccessSet' } & NamespaceAccessSet)
-  /** Requires fact version 6. */
   | ({ readonly type: 'defaultQuotaSet' } & DefaultQuotaSet);
 export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
   namespaceCreated: [1, namespaceCodec],
@@ -193,7 +192,7 @@ export interface NamespaceUsage {
   readonly mounts: number;
   readonly namespaces: number;
   readonly storageBytes: number;
-  /** The part of `storage_bytes` in records that unauthenticated clients can create. Counted from fact version 6. */
+  /** The part of `storage_bytes` in records that unauthenticated clients can create. */
   readonly unauthenticatedStorageBytes: number;
 }
 export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = wire.message({

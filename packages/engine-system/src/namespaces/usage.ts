@@ -35,7 +35,7 @@ export function readUsage(state: Pick<ReadableState, 'get'>, id: string): Usage 
  */
 export function addUsage(state: WritableState, id: string, delta: Usage): Usage {
   const usage = { ...readStoredUsage(state, id) };
-  // The stored size is the total. It therefore stays exact when a record from before fact version 6 is deleted.
+  // The stored size is the total.
   const total = { ...delta, storageBytes: delta.storageBytes + delta.unauthenticatedStorageBytes };
   for (const counter of usageCounters) usage[counter] = Math.max(0, usage[counter] + total[counter]);
   if (usageCounters.every((counter) => usage[counter] === 0)) state.delete(namespaceUsageKey(id));

@@ -1,5 +1,4 @@
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -13,7 +12,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { MountRecord, Quota, SystemFact } from '../facts.generated.ts';
-import { loginQuotaFactVersion, mountPathLengthMax, quotasMax } from '../limits.ts';
+import { mountPathLengthMax, quotasMax } from '../limits.ts';
 import { getMountClass, findMountRecordByPath } from '../mount-table.ts';
 import { findMountableEngine, type MountableEngine } from '../mountable-engine.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
@@ -86,7 +85,7 @@ const createRateLimitRoute = (available: readonly MountableEngine[], locate: Nam
         name: fields.name,
         path: target.path,
         namespacePath: target.namespacePath,
-        isInheritable: fields.inheritable && call.factVersion >= 6,
+        isInheritable: fields.inheritable,
         milliRate: Math.max(1, Math.round(fields.rate * 1_000)),
         intervalSeconds: fields.interval,
         blockSeconds: fields.block_interval,
@@ -112,7 +111,6 @@ const createLeaseCountRoute = (available: readonly MountableEngine[], locate: Na
       if (target.path !== target.namespacePath + (target.mount?.path ?? ''))
         throw fieldError('path', 'must be a mount, such as database/, a namespace, or empty for a global quota');
       if (fields.role !== '') {
-        requireFactVersion(call, loginQuotaFactVersion, 'a lease count quota for a role');
         requireRoleSupport(target, available);
       }
       return store(call, {
@@ -147,7 +145,6 @@ interface QuotaTarget extends Pick<Quota, 'path' | 'namespacePath'> {
 /** Finds the namespace and mount of a quota's path. As in Vault, the path of either gets a final slash. */
 function resolveQuotaPath(call: Call, given: string, locate: NamespaceLocator): QuotaTarget {
   const { prefix: namespacePath, state } = locate(call, given) ?? { prefix: '', state: call.state };
-  if (namespacePath !== '') requireFactVersion(call, 6, 'a quota in a namespace');
   const rest = given.slice(namespacePath.length);
   const mount = findMountRecordByPath(state, rest);
   const mountPath = mount?.path ?? builtInPaths.find((fixed) => `${rest}/`.startsWith(fixed));

@@ -109,10 +109,9 @@ export function applyTransaction(
   return completeTransaction(writer, transaction, { results, events }, timeMs);
 }
 
-/** Returns the state of a fact's mount. From fact version 6, canceling a timer also deletes its retry record. */
-function getStateForFact(writer: LogEntryWriteBuffer, { mount, factVersion }: FactRecord): WritableState {
+/** Returns the state of a fact's mount. Canceling a timer also deletes its retry record. */
+function getStateForFact(writer: LogEntryWriteBuffer, { mount }: FactRecord): WritableState {
   const state = writer.mount(mount);
-  if (factVersion < 6) return state;
   return {
     ...state,
     wake: (key, atMs) => {

@@ -98,7 +98,7 @@ export interface EventRecord {
    * of that result.
    */
   readonly fromResult: readonly NamedText[];
-  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  /** ID of the namespace. Empty for root. */
   readonly namespace: string;
 }
 export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
@@ -143,7 +143,7 @@ export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = wire.mes
   group: wire.text(1),
 });
 
-/** Schedules a job that the server runs for a mount. Requires fact version 6. */
+/** Schedules a job that the server runs for a mount. */
 export interface JobScheduled {
   readonly mount: string;
   readonly key: string;
@@ -155,13 +155,13 @@ export const jobScheduledCodec: wire.MessageCodec<JobScheduled> = wire.message({
   atMs: wire.uint(3),
 });
 
-/** Records that the cluster was running at the time of this entry. Requires fact version 6. */
+/** Records that the cluster was running at the time of this entry. */
 export interface TimeCheckpointed {
 }
 export const timeCheckpointedCodec: wire.MessageCodec<TimeCheckpointed> = wire.message({
 });
 
-/** Sets the cluster time back. Requires fact version 6. */
+/** Sets the cluster time back. */
 export interface TimeRewound {
   readonly byMs: number;
 }
@@ -178,7 +178,7 @@ export const jobIdCodec: wire.MessageCodec<JobId> = wire.message({
   key: wire.text(2),
 });
 
-/** Makes one batch of the engines' calendar timers due after a rewind. Requires fact version 6. */
+/** Makes one batch of the engines' calendar timers due after a rewind. */
 export interface CalendarTimersWoken {
   readonly jobs: readonly JobId[];
   /** Storage key at which the search for timers continues, or empty if it is complete. */
@@ -189,7 +189,7 @@ export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = 
   next: wire.text(2),
 });
 
-/** Replaces a holder's reservation with one that follows all others. Requires fact version 9. */
+/** Replaces a holder's reservation with one that follows all others. */
 export interface KeysReserved {
   /** Random ID of a queue of requests. */
   readonly holder: string;

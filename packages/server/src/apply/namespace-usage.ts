@@ -2,7 +2,6 @@
 // every engine and need no facts of their own. Changing what is counted changes the state: it needs a new fact version.
 import { accessorPrefix, parseNamespaceOfTokenKey, rolePrefix } from '@lockstep/auth/token/keys';
 import { type NamespaceId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
-import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -43,8 +42,7 @@ export function updateNamespaceUsage(
   if (changes.length === 0) return undefined;
   const state = writer.mount(clusterMounts.namespace);
   const subtrees = new Map<string, Delta>();
-  const factVersion = readFactVersion(writer.mount(clusterMounts.system));
-  for (const [id, delta] of sumByNamespace(changes, factVersion))
+  for (const [id, delta] of sumByNamespace(changes))
     for (const enclosing of [...(readNamespace(state, id)?.ancestorIds ?? []), id])
       for (const counter of usageCounters) getDelta(subtrees, enclosing)[counter] += delta[counter];
 
@@ -73,7 +71,7 @@ function isCounted(mount: string, key: string): boolean {
   return mount.includes('.');
 }
 
-function sumByNamespace(changes: readonly KeyChange[], factVersion: number): ReadonlyMap<string, Delta> {
+function sumByNamespace(changes: readonly KeyChange[]): ReadonlyMap<string, Delta> {
   const deltas = new Map<string, Delta>();
   for (const change of changes) {
     const { mount, key, before, after } = change;
@@ -90,7 +88,7 @@ function sumByNamespace(changes: readonly KeyChange[], factVersion: number): Rea
     // Tokens do not count as storage, so that the clients of a full namespace can still log in.
     if (mount === clusterMounts.token && key.startsWith(accessorPrefix(owner))) delta.tokens += added;
     if (mount === clusterMounts.token && !key.startsWith(rolePrefix(owner))) continue;
-    const isUnauthenticated = factVersion >= 6 && unauthenticatedKeyPattern.test(key);
+    const isUnauthenticated = unauthenticatedKeyPattern.test(key);
     delta[isUnauthenticated ? 'unauthenticatedStorageBytes' : 'storageBytes'] +=
       added * Buffer.byteLength(key) + (after?.length ?? 0) - (before?.length ?? 0);
     if (localId === rootNamespaceMounts.lease && key.startsWith(leasePrefix)) delta.leases += added;

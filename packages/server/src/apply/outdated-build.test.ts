@@ -1,7 +1,6 @@
 import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
 import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
-import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
@@ -97,10 +96,4 @@ test('a mount stays usable after a fact fails to apply', () => {
 test.each([1, oldestFactVersion - 1])('a fact of version %i stops the node', (version) => {
   const writer = new LogEntryWriteBuffer(7, () => undefined);
   expect(() => apply(writer, [record(rootNamespaceMounts.policy, policy, version)])).toThrow(OutdatedDataError);
-});
-
-test('applies audit hashes that a node published before it had applied the bootstrap entry', () => {
-  const fact = auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [] });
-  const writer = new LogEntryWriteBuffer(7, () => undefined);
-  expect(apply(writer, [record(rootNamespaceMounts.audit, fact, 1)]).kind).toBe('applied');
 });

@@ -1,6 +1,5 @@
 import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { recoveryHistoryEntriesMax } from '../limits.ts';
@@ -13,15 +12,6 @@ export function recordRecovery(state: WritableState, recovery: Recovery | undefi
   if (recovery === undefined) return;
   const recoveries = [...readRecoveries(state), recovery].slice(-recoveryHistoryEntriesMax);
   state.put(recoveryHistoryStorageKey, recoveriesCodec.encode({ recoveries }));
-}
-
-/** Clears the fields that a build before fact version 6 would not store, so that all nodes reach the same state. */
-export function omitUnsupportedFields(
-  system: Pick<WritableState, 'get'>,
-  recovery: Recovery | undefined,
-): Recovery | undefined {
-  if (recovery === undefined || readFactVersion(system) >= 6) return recovery;
-  return { ...recovery, epochId: '', region: '', rejoiningAddresses: [], excludedAddresses: [] };
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */

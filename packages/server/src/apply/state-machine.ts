@@ -19,7 +19,7 @@ import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { rejectOutdatedState } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
-import { omitUnsupportedFields, recordRecovery } from './recoveries.ts';
+import { recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
@@ -293,7 +293,7 @@ export class NodeStateMachine implements StateMachine {
 
   #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): void {
     const system = writer.mount(rootNamespaceMounts.system);
-    const recovery = omitUnsupportedFields(system, decodeControlEntry(data).recovery);
+    const { recovery } = decodeControlEntry(data);
     recordRecovery(system, recovery);
     // A recovery before the bootstrap entry rolls nothing back, and must not make the state look bootstrapped.
     if (recovery === undefined || !this.#isBootstrapped()) return;

@@ -33,16 +33,13 @@ export type MemberQuery<Request, Result> = <Target extends QueryTarget>(
 interface QueryDefinition<Request, Result> {
   readonly topic: string;
   /** The first fact version whose builds serve the topic. An older build is not asked. */
-  readonly since: number;
+  readonly since?: number;
   readonly timeoutMs: number;
   /** Runs on the queried node. The request and the result must survive a conversion to JSON. */
   readonly handle: (request: Request) => Result | MemberRefusal | Promise<Result | MemberRefusal>;
 }
 
 type Peers = Pick<Consensus, 'status' | 'callMember'>;
-
-/** Builds of fact version 5 send only this query, and do not name it. */
-export const auditSearchTopic = 'audit-search';
 
 /**
  * Reads data that each node keeps for itself, over the peer connections. The node that receives the client's request
@@ -99,7 +96,7 @@ export class MemberQueries {
   };
 
   async #serve(data: Uint8Array): Promise<Uint8Array> {
-    const { topic = auditSearchTopic, ...request } = JSON.parse(Buffer.from(data).toString());
+    const { topic, ...request } = JSON.parse(Buffer.from(data).toString());
     const handle = this.#handlers.get(topic);
     if (handle === undefined) throw new LockstepError('unavailable', 'the node is starting');
     const response = Buffer.from(JSON.stringify(await handle(request as never)));
@@ -125,7 +122,7 @@ export function formatFailedNode({ node, message, reason }: MemberRefusal & { re
 async function askPeer<Request, Result>(
   peers: Peers,
   to: NodeId,
-  { topic, since, timeoutMs }: QueryDefinition<Request, Result>,
+  { topic, since = 0, timeoutMs }: QueryDefinition<Request, Result>,
   request: Request,
 ): Promise<Result | MemberRefusal> {
   const unreachable = createRefusal('unreachable', 'the node is unreachable');

@@ -7,6 +7,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
+import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 // Layout of the data directory, in order of creation:
 // - `state/`: the state database.
@@ -15,7 +16,7 @@ import type { DiskArea } from '@lockstep/storage/disk-budget';
 // - `last-snapshot`: the time of the last snapshot that a client saved from this node. It is optional.
 // - `unsaved-uses`: shows that the node is running, or did not stop cleanly; see unsaved-uses-file.ts.
 // - `set-aside/`: the data of former node ids; see set-aside.ts, and promotion-files.ts for related files.
-// - `NODE`: identifies the node that owns the directory. Once it exists, both state and log must exist.
+// - `NODE`: identifies the node that owns the directory, and the format. Once it exists, both state and log must exist.
 // - `identity/NODE`: a copy of `NODE`. It reveals that the node's private key was restored from a backup without the
 // log.
 
@@ -45,6 +46,7 @@ export class DataDirectory {
   readonly isStateMissing: boolean;
 
   private constructor(path: string) {
+    DataDirectory.requireSupportedFormat(path);
     this.#path = path;
     this.stateDirectory = join(path, 'state');
     this.logDirectory = join(path, 'log');
@@ -69,6 +71,23 @@ export class DataDirectory {
   static async open(path: string): Promise<DataDirectory> {
     await mkdir(path, { recursive: true, mode: 0o700 });
     return new DataDirectory(path);
+  }
+
+  /**
+   * Checks the directory's format, which is the `oldestFactVersion` of the build that created it. The state's own version is
+   * encrypted, and a node votes, compacts and repairs before it can read that. Call this method before any write.
+   *
+   * @throws {DirectoryFormatError} If the directory has another format.
+   */
+  static requireSupportedFormat(path: string): void {
+    for (const folder of [path, join(path, 'identity')]) {
+      const format = /"incarnation":\d+(?:,"format":(\d+))?\}/.exec(
+        readIdentityFile(join(folder, identityFileName)) ?? '',
+      );
+      // `stamp` reports a damaged file.
+      if (format !== null && Number(format[1]) !== oldestFactVersion)
+        throw new DirectoryFormatError(path, format[1] ?? '9 or older');
+    }
   }
 
   /** Returns the identity of the node that owns the directory, or undefined if it has no `NODE` file yet. */
@@ -101,7 +120,7 @@ export class DataDirectory {
    * it after opening the log and before contacting peers.
    */
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
-    const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation })}\n`;
+    const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation, format: oldestFactVersion })}\n`;
     if (this.#stamp !== undefined && this.#stamp !== expected)
       throw this.#incompleteError('its log belongs to another disk');
     for (const folder of this.#stampDirectories)
@@ -112,6 +131,16 @@ export class DataDirectory {
     return new LockstepError(
       'corrupt',
       `data directory ${this.#path} is incomplete: ${reason}. put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
+    );
+  }
+}
+
+/** Thrown for a data directory that this build cannot read. */
+export class DirectoryFormatError extends LockstepError {
+  constructor(path: string, format: string) {
+    super(
+      'failed-precondition',
+      `data directory ${path} has format ${format}, but this build reads format ${oldestFactVersion}. nothing was changed: use the build that wrote it, or start a new cluster in empty directories`,
     );
   }
 }

@@ -30,7 +30,7 @@ export function defineDiagnosticQueries(
   { memberQueries, consensus }: Pick<NodeContext, 'consensus'> & { readonly memberQueries: MemberQueries },
   getNode: () => NodeContext,
 ): DiagnosticQueries {
-  const common = { since: 6, timeoutMs: memberDiagnosticsTimeoutMs };
+  const common = { timeoutMs: memberDiagnosticsTimeoutMs };
   const sealTests: SealTests = new Map();
   return {
     status: memberQueries.define(consensus, {

@@ -3,6 +3,7 @@ import { isDiskFailure } from '@lockstep/core/log/disk-failure';
 import { OutdatedBuildError } from '../apply/outdated-build.ts';
 import { OutdatedDataError } from '../apply/outdated-data.ts';
 import { exitCodeCorrupt, exitCodeDiskFailure, exitCodeOutdatedBuild } from './exit-codes.ts';
+import { DirectoryFormatError } from '../disk/data-directory.ts';
 
 const diskFailureHint =
   'the disk is full or failing: check that the data directory and audit files are writable, then start the node again';
@@ -22,5 +23,5 @@ export function describeStartFailure(error: unknown): { readonly message: string
 
 /** Returns true if the node must stop because this build is too old or too new for the cluster's data. */
 export function isVersionMismatch(error: unknown): boolean {
-  return error instanceof OutdatedBuildError || error instanceof OutdatedDataError;
+  return [OutdatedBuildError, OutdatedDataError, DirectoryFormatError].some((type) => error instanceof type);
 }

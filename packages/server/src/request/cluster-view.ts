@@ -11,7 +11,6 @@ import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/st
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { signLinks } from '@lockstep/auth/token/signed-links';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
@@ -65,10 +64,7 @@ export function createClusterView(
         trustDomain,
       );
     },
-    signProvenance: (links, binding) =>
-      runtime.factVersion < provenanceFactVersion
-        ? undefined
-        : signLinks(runtime.state(clusterMounts.token), links, binding),
+    signProvenance: (links, binding) => signLinks(runtime.state(clusterMounts.token), links, binding),
     getExternalKey: (reference) => getExternalKey(runtime, { scope, mount: mountId, signal }, reference),
     isContained: (links) => isBlocked(runtime.state(clusterMounts.token), () => links),
     listServiceLinks: (spiffeId) => listSpiffeIdLinks(runtime, scope.id, spiffeId),

@@ -1,15 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
-import { viewStallTimeoutMs } from '../limits.ts';
 import type { SnapshotBlock, SnapshotSummary, StateView } from '../state-view.ts';
 import type { SnapshotFileStream } from './archive.ts';
-import { savedSnapshotChunkBytes, saveKeepAliveIntervalMs } from './limits.ts';
+import { savedSnapshotChunkBytes } from './limits.ts';
 import {
   buildChunkAssociatedData,
-  countSnapshotChunks,
   encodeSavedSnapshotHeader,
   encodeSavedSnapshotTotals,
-  type SavedSnapshotFormat,
   type SavedSnapshotTotals,
   sha256,
 } from './saved-file.ts';
@@ -17,8 +14,7 @@ import {
 export type ChunkSealer = (associatedData: Uint8Array, plaintext: Uint8Array) => Uint8Array;
 
 export interface SnapshotEncryptionOptions {
-  readonly view: Pick<StateView, 'read' | 'restartStallTimer'>;
-  readonly format: SavedSnapshotFormat;
+  readonly view: Pick<StateView, 'read'>;
   /** The file's header. Its totals are taken from the view. */
   readonly saved: SavedSnapshot;
   readonly seal: ChunkSealer;
@@ -33,8 +29,7 @@ export interface SnapshotEncryptionOptions {
 export function encryptSnapshot(options: SnapshotEncryptionOptions): SnapshotFileStream {
   const hash = createHash('sha256');
   async function* encode(): AsyncGenerator<Uint8Array> {
-    const totals = options.format === 1 ? yield* measure(options) : {};
-    for await (const piece of encodeBody({ ...options, saved: { ...options.saved, ...totals } })) {
+    for await (const piece of encodeBody(options)) {
       hash.update(piece);
       yield piece;
     }
@@ -45,49 +40,27 @@ export function encryptSnapshot(options: SnapshotEncryptionOptions): SnapshotFil
   return { chunks: encode(), digest: () => hash.digest() };
 }
 
-/** Reads the whole view to learn its totals, and yields empty chunks meanwhile. */
-async function* measure({
-  view,
-  requireKeys,
-}: SnapshotEncryptionOptions): AsyncGenerator<Uint8Array, SavedSnapshotTotals> {
-  let yieldedMs = performance.now();
-  for (let offset = 0; ; ) {
-    const { data, end } = await view.read(offset);
-    requireKeys();
-    if (end !== undefined) {
-      view.restartStallTimer(viewStallTimeoutMs);
-      return toTotals(end);
-    }
-    offset += data.length;
-    if (performance.now() - yieldedMs < saveKeepAliveIntervalMs) continue;
-    yield new Uint8Array(0);
-    yieldedMs = performance.now();
-  }
-}
-
 /** Yields everything before the file's hash. */
 async function* encodeBody(options: SnapshotEncryptionOptions): AsyncGenerator<Uint8Array> {
-  const { view, format, saved, requireKeys } = options;
+  const { view, saved, requireKeys } = options;
   const seal: ChunkSealer = (associatedData, plaintext) => {
     requireKeys();
     return options.seal(associatedData, plaintext);
   };
-  const head = encodeSavedSnapshotHeader(saved, format);
+  const head = encodeSavedSnapshotHeader(saved);
   const headHash = sha256(head);
   yield head;
   let number = 0;
   let end: SnapshotSummary | undefined;
   while (end === undefined) {
     const chunk = await readChunk(view, number * savedSnapshotChunkBytes);
-    const isLast = format === 1 && number === countSnapshotChunks(saved.bytes) - 1;
-    const sealed = seal(buildChunkAssociatedData(headHash, number++, isLast), chunk.data);
+    const sealed = seal(buildChunkAssociatedData(headHash, number++, false), chunk.data);
     const length = Buffer.alloc(4);
     length.writeUInt32BE(sealed.length);
     yield Buffer.concat([length, sealed]);
     end = chunk.end;
   }
   yield Buffer.alloc(4);
-  if (format === 1) return;
   const totals = encodeSavedSnapshotTotals(toTotals(end));
   const associatedData = Buffer.concat([buildChunkAssociatedData(headHash, number, true), totals]);
   yield Buffer.concat([totals, seal(associatedData, new Uint8Array(0))]);

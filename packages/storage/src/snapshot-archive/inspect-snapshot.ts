@@ -1,6 +1,6 @@
 import { decodeSealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { extractSnapshotArchive } from './archive.ts';
-import { SavedSnapshotParser } from './saved-file.ts';
+import { SavedSnapshotParser, savedSnapshotFormat } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /** Snapshot file metadata that is readable without decryption. */
@@ -21,8 +21,7 @@ export interface InspectedSnapshot extends SavedSnapshot {
  * malformed or truncated.
  */
 export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Promise<InspectedSnapshot> {
-  let format = 0;
-  const parser = new SavedSnapshotParser({ onHeader: (_saved, found) => (format = found) });
+  const parser = new SavedSnapshotParser();
   let fileBytes = 0;
   const countBytes = async function* (): AsyncGenerator<Uint8Array> {
     for await (const data of file) {
@@ -35,5 +34,13 @@ export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Pr
   const seal = decodeSealConfiguration(saved.seal);
   const { shares = 0, threshold = 0 } = findShamirSeal(seal) ?? {};
   const sealKinds = seal.seals.map(({ kind }) => kind);
-  return { ...saved, format, fileId: id, fileBytes, sealKinds, unsealShares: shares, unsealThreshold: threshold };
+  return {
+    ...saved,
+    format: savedSnapshotFormat,
+    fileId: id,
+    fileBytes,
+    sealKinds,
+    unsealShares: shares,
+    unsealThreshold: threshold,
+  };
 }

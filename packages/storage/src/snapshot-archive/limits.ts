@@ -12,9 +12,6 @@ export const concurrentSnapshotSavesMax = 2;
 /** Size at which a tar entry of an archive ends. A save buffers one entry. */
 export const archiveEntryBytes: number = 1024 * KiB;
 
-/** Interval at which a save sends an empty block while it has no data. Far below the idle timeouts of proxies. */
-export const saveKeepAliveIntervalMs = 1_000;
-
 /**
  * Bytes that a decompressed archive may have beyond `decompressionRatioMax` times its compressed size. This allows for
  * the header and tar padding, which compress well.

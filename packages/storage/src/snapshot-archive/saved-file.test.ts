@@ -3,7 +3,13 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
-import { buildChunkAssociatedData, SavedSnapshotParser, encodeSavedSnapshotHeader, sha256 } from './saved-file.ts';
+import {
+  buildChunkAssociatedData,
+  SavedSnapshotParser,
+  encodeSavedSnapshotHeader,
+  sha256,
+  encodeSavedSnapshotTotals,
+} from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 const saved = (bytes: number): SavedSnapshot => ({
@@ -25,14 +31,14 @@ const saved = (bytes: number): SavedSnapshot => ({
 
 /** Builds a file with dummy ciphertext, which the parser does not decrypt. */
 function buildFile(bytes: number, change: (sections: Buffer[]) => void = () => undefined): Buffer {
-  const deps = [encodeSavedSnapshotHeader(saved(bytes), 1)];
+  const deps = [encodeSavedSnapshotHeader(saved(bytes))];
   for (let left = bytes; left > 0 || deps.length === 1; left -= savedSnapshotChunkBytes) {
     const sealed = Buffer.alloc(Math.min(left, savedSnapshotChunkBytes) + recordOverheadBytes, deps.length);
     const length = Buffer.alloc(4);
     length.writeUInt32BE(sealed.length);
     deps.push(Buffer.concat([length, sealed]));
   }
-  deps.push(Buffer.alloc(4));
+  deps.push(Buffer.alloc(4), encodeSavedSnapshotTotals(saved(bytes)), Buffer.alloc(recordOverheadBytes));
   change(deps);
   const body = Buffer.concat(deps);
   return Buffer.concat([body, createHash('sha256').update(body).digest()]);
@@ -76,10 +82,10 @@ describe('rejects a snapshot file', () => {
     expect(() => parseFile(Buffer.concat([small, Buffer.from([0])]))).toThrow('the file has bytes after its end');
   });
 
-  test('with a newer format version', () => {
-    const newer = Buffer.from(small);
-    newer[4] = 3;
-    expect(() => parseFile(newer)).toThrow('the file has format 3; this version reads formats 1 and 2');
+  test.each([1, 3])('of format %i', (format) => {
+    expect(() => parseFile(small.with(4, format))).toThrow(
+      `the file has format ${format}; this version reads format 2`,
+    );
   });
 
   test('as soon as the magic bytes differ', () => {
@@ -120,7 +126,8 @@ describe('a snapshot file', () => {
     expect(whole.chunks).toEqual([
       `0 1 ${savedSnapshotChunkBytes + recordOverheadBytes}`,
       `1 2 ${savedSnapshotChunkBytes + recordOverheadBytes}`,
-      `2 3 ${7 + recordOverheadBytes} last`,
+      `2 3 ${7 + recordOverheadBytes}`,
+      `3 0 ${recordOverheadBytes} last`,
     ]);
     fc.assert(
       fc.property(fc.integer({ min: 1000, max: 2 * savedSnapshotChunkBytes }), (pieceBytes) => {

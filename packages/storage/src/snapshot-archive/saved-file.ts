@@ -11,48 +11,38 @@ import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.t
 // - Header: "LKOS", format (u8), length (u32), and a SavedSnapshot (protos/lockstep/log/v1/saved.proto).
 // - Chunks: length (u32), then 256 KiB of a Raft snapshot (snapshot-file.ts), encrypted. The last chunk may be shorter.
 // - End mark: zero (u32).
-// - Totals, in format 2 only: the snapshot's bytes (u64), records (u64) and hash, then an encrypted empty message.
+// - Totals: the snapshot's bytes (u64), records (u64) and hash, then an encrypted empty message.
 // - The SHA-256 of all preceding bytes, which is also the file's id.
 //
-// Format 1 has the totals in its header, so its writer must read the snapshot twice.
-//
-// Each chunk is encrypted with the `snapshot` key and bound to the header's hash, its number and a last-chunk flag. In
-// format 2, the empty message counts as the last chunk, and is also bound to the totals. No state keys or values are in
+// Each chunk is encrypted with the `snapshot` key and bound to the header's hash, its number and a last-chunk flag.
+// The empty message counts as the last chunk, and is also bound to the totals. No state keys or values are in
 // plaintext. The hash detects corruption without a key, and the AEAD detects tampering.
-
-export type SavedSnapshotFormat = 1 | 2;
 
 /** The header fields that are known only after the whole snapshot has been read. */
 export type SavedSnapshotTotals = Pick<SavedSnapshot, 'bytes' | 'records' | 'snapshotId'>;
 
 const magic = Buffer.from('LKOS');
-const newestFormat = 2;
+export const savedSnapshotFormat = 2;
 const headStartBytes = 9;
 const hashBytes = 32;
 const totalsBytes = 16 + hashBytes;
 
-export function encodeSavedSnapshotHeader(saved: SavedSnapshot, format: SavedSnapshotFormat): Buffer {
+export function encodeSavedSnapshotHeader(saved: SavedSnapshot): Buffer {
   const body = savedSnapshotCodec.encode(saved);
   const head = Buffer.alloc(headStartBytes + body.length);
   head.set(magic);
-  head[4] = format;
+  head[4] = savedSnapshotFormat;
   head.writeUInt32BE(body.length, 5);
   head.set(body, headStartBytes);
   return head;
 }
 
-/** Encodes the totals of a format 2 file. */
 export function encodeSavedSnapshotTotals({ bytes, records, snapshotId }: SavedSnapshotTotals): Buffer {
   const totals = Buffer.alloc(totalsBytes);
   totals.writeBigUInt64BE(BigInt(bytes));
   totals.writeBigUInt64BE(BigInt(records), 8);
   totals.write(snapshotId.slice(-2 * hashBytes), 16, 'hex');
   return totals;
-}
-
-/** Returns the number of chunks in a format 1 file whose snapshot has the given size. */
-export function countSnapshotChunks(snapshotBytes: number): number {
-  return Math.max(1, Math.ceil(snapshotBytes / savedSnapshotChunkBytes));
 }
 
 /** Builds the AEAD associated data that binds a chunk to its file header and zero-based position. */
@@ -70,8 +60,8 @@ export function sha256(data: Uint8Array): Buffer {
 
 /** Parser callbacks, invoked for the header and then for each encrypted chunk in order. */
 export interface SavedSnapshotParserEvents {
-  /** Receives the header. In format 2, it lacks the totals. */
-  readonly onHeader?: (saved: SavedSnapshot, format: SavedSnapshotFormat) => void;
+  /** Receives the header, which lacks the totals. */
+  readonly onHeader?: (saved: SavedSnapshot) => void;
   /** Receives an encrypted chunk, and the associated data that opens it. The buffer is valid only during the call. */
   readonly onChunk?: (sealed: Uint8Array, associatedData: Buffer) => void;
 }
@@ -99,7 +89,6 @@ export class SavedSnapshotParser {
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
   #saved: SavedSnapshot | undefined;
-  #format: SavedSnapshotFormat = newestFormat;
   #headHash: Uint8Array = new Uint8Array(0);
   #chunks = 0;
   #plainBytes = 0;
@@ -182,12 +171,11 @@ export class SavedSnapshotParser {
       case 'head':
         this.#saved = decodeHeader(field);
         this.#headHash = sha256(Buffer.concat([this.#start, field]));
-        this.#events.onHeader?.(this.#saved, this.#format);
+        this.#events.onHeader?.(this.#saved);
         this.#step = { wants: 'length' };
         return;
       case 'length':
-        if (this.#format === 1) this.#beginDeclaredChunk(field.readUInt32BE());
-        else this.#beginStreamedChunk(field.readUInt32BE());
+        this.#beginChunk(field.readUInt32BE());
         return;
       case 'chunk':
         this.#chunk(field);
@@ -211,15 +199,14 @@ export class SavedSnapshotParser {
   #validatePreamble(start: Buffer): void {
     if (!start.subarray(0, magic.length).equals(magic)) throw invalidFileError('is not a saved snapshot');
     const format = start[4];
-    if (format !== 1 && format !== newestFormat)
-      throw invalidFileError(`has format ${format}; this version reads formats 1 and ${newestFormat}`);
-    this.#format = format;
+    if (format !== savedSnapshotFormat)
+      throw invalidFileError(`has format ${format}; this version reads format ${savedSnapshotFormat}`);
     const length = start.readUInt32BE(5);
     if (length > savedSnapshotHeaderBytesMax)
       throw invalidFileError(`has a header of ${length} bytes, at most ${savedSnapshotHeaderBytesMax} are allowed`);
   }
 
-  #beginStreamedChunk(length: number): void {
+  #beginChunk(length: number): void {
     const plain = length - recordOverheadBytes;
     const followsShortChunk = this.#plainBytes % savedSnapshotChunkBytes !== 0;
     if (length !== 0 && (plain < 1 || plain > savedSnapshotChunkBytes || followsShortChunk))
@@ -239,26 +226,8 @@ export class SavedSnapshotParser {
     this.#step = { wants: 'hash' };
   }
 
-  #beginDeclaredChunk(length: number): void {
-    const expected = countSnapshotChunks(this.#saved?.bytes ?? 0);
-    if (length === 0) {
-      if (this.#chunks !== expected)
-        throw invalidFileError(`has ${this.#chunks} chunks, but its header declares ${expected}`);
-      this.#step = { wants: 'hash' };
-      return;
-    }
-    if (this.#chunks === expected)
-      throw invalidFileError(`has more than the ${expected} chunks that its header declares`);
-    const isLast = this.#chunks === expected - 1;
-    const plain = isLast ? (this.#saved?.bytes ?? 0) - this.#plainBytes : savedSnapshotChunkBytes;
-    if (length !== plain + recordOverheadBytes)
-      throw invalidFileError(`has a chunk with an unexpected size of ${length} bytes`);
-    this.#step = { wants: 'chunk', bytes: length };
-  }
-
   #chunk(sealed: Buffer): void {
-    const isLast = this.#format === 1 && this.#chunks === countSnapshotChunks(this.#saved?.bytes ?? 0) - 1;
-    this.#events.onChunk?.(sealed, buildChunkAssociatedData(this.#headHash, this.#chunks, isLast));
+    this.#events.onChunk?.(sealed, buildChunkAssociatedData(this.#headHash, this.#chunks, false));
     this.#chunks++;
     this.#plainBytes += sealed.length - recordOverheadBytes;
     this.#step = { wants: 'length' };

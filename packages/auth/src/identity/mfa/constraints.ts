@@ -1,6 +1,5 @@
 import type { MfaEnforcement } from '../facts.generated.ts';
 import { effectiveGroupsPerEntityMax } from '../limits.ts';
-import { oidcProviderFactVersion } from '../provider/limits.ts';
 import type { Identity } from '../read-identity.ts';
 import { findMfaMethod, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
 
@@ -34,8 +33,7 @@ export function listMfaConstraints(configs: MfaConfigChain, subject: MfaSubject)
 }
 
 /** Returns the `satisfiedMfa` of a token whose login passes the constraints. It does not depend on the passcodes. */
-export function encodeSatisfiedMfa(constraints: readonly MfaConstraint[], factVersion: number): readonly string[] {
-  if (factVersion < oidcProviderFactVersion) return [];
+export function encodeSatisfiedMfa(constraints: readonly MfaConstraint[]): readonly string[] {
   return [...new Set(constraints.map(({ methods }) => methods.map(({ id }) => id).join(' ')))];
 }
 

@@ -185,10 +185,3 @@ describe('key and role validation', () => {
     await expect(rotations()).rejects.toThrow('within its verification_ttl; try again later');
   });
 });
-
-it('refuses identity.login in a template until the upgrade is finished', async () => {
-  const tried = tryEngine(identity, { random: randomBytes, factVersion: 5 });
-  await tried.request('write', 'oidc/key/k', { algorithm: 'ES256' });
-  const role = { key: 'k', template: btoa('{ "pod": {{identity.login.auth_1.metadata.pod_name}} }') };
-  await expect(tried.request('write', 'oidc/role/web', role)).rejects.toThrow('needs a finished upgrade');
-});

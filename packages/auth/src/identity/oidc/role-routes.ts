@@ -1,7 +1,6 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
-import { requireTemplateSupport } from '@lockstep/contract/identity-template';
 import { memoizeParser } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcRoleStorageKey, oidcRolePrefix } from '../keys.ts';
@@ -46,7 +45,6 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
     template: input.template === undefined ? (before?.template ?? '') : validateClaimsTemplate(input.template),
     ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };
-  requireTemplateSupport(call, [role.template]);
   if (role.key === '') throw new LockstepError('invalid-input', 'the key parameter is required');
   if (findClientById(call.state, role.clientId) !== undefined)
     throw fieldError('client_id', 'belongs to an OIDC client, which could mistake an identity token for a login');

@@ -1,14 +1,12 @@
 // An imported entity has a new ID. Applications know its user by the old one, so that stays the `sub` claim.
 import type { Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { refuseNulls, textField } from '@lockstep/contract/fields';
 import { createImportRoute, importedIdField, overwriteField } from '@lockstep/contract/import-route';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { IdentityFact } from '../facts.generated.ts';
 import { readEntity } from '../read-identity.ts';
 import { subjectIndexKey, subjectStorageKey } from './keys.ts';
-import { oidcProviderFactVersion } from './limits.ts';
 
 /** Returns the `sub` claim of an entity. */
 export function readSubjectClaim(state: Pick<ReadableState, 'get'>, entityId: string): string {
@@ -26,7 +24,6 @@ export const importSubjectRoute: Route<IdentityFact> = createImportRoute({
     overwrite: overwriteField,
   }),
   handle: (call, { id, subject, overwrite }) => {
-    requireFactVersion(call, oidcProviderFactVersion, 'the OIDC provider');
     if (readEntity(call.state, id) === undefined) throw fieldError('id', 'names no entity');
     const current = readSubjectClaim(call.state, id);
     if (current === subject) return {};

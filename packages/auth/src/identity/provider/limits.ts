@@ -1,5 +1,3 @@
-/** The fact version that introduced the OIDC provider. */
-export const oidcProviderFactVersion = 9;
 /** Maximum providers, clients, scopes or assignments of a namespace. One record lists the names of each kind. */
 export const resourcesPerKindMax = 1_000;
 /** Maximum length of a resource's name, or of a client ID. */

@@ -1,13 +1,12 @@
 // The parts that the routes of providers, clients, scopes and assignments share.
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { withNameValidation } from '../../roles/role-name.ts';
 import type { IdentityFact } from '../facts.generated.ts';
 import { type ResourceKind, resourceIndexKey, resourceStorageKey } from './keys.ts';
-import { oidcProviderFactVersion, resourceNameLengthMax, resourcesPerKindMax } from './limits.ts';
+import { resourceNameLengthMax, resourcesPerKindMax } from './limits.ts';
 import { readIndex } from './records.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -21,7 +20,6 @@ export function createNameField(kind: ResourceKind): FieldSpec<string> {
 
 /** Throws unless the upgrade is finished, and the resource exists or the namespace has room for it. */
 export function requireStorable(call: Call, kind: ResourceKind, name: string): void {
-  requireFactVersion(call, oidcProviderFactVersion, 'the OIDC provider');
   if (call.state.get(resourceStorageKey(kind, name)) !== undefined) return;
   if (readIndex(call.state, resourceIndexKey(kind)).length >= resourcesPerKindMax)
     throw new LockstepError(

@@ -54,8 +54,7 @@ export async function planPruning(
 interface Scope {
   readonly namespace: string;
   readonly prunes: boolean;
-  /** Undefined for an older server. */
-  readonly types: JsonObject | undefined;
+  readonly types: JsonObject;
   readonly accepted: ReadonlySet<string>;
   /** This namespace's entities and groups that the file lists as group members. */
   readonly members: readonly NamedMember[];
@@ -64,7 +63,7 @@ interface Scope {
 async function planNamespace(api: ApiClient, declared: readonly DeclaredResource[], scope: Scope): Promise<Pruning> {
   const { namespace, prunes, types, accepted, members } = scope;
   const findDerivation = createDerivationFinder(api);
-  const allGrants = types === undefined ? [] : await findUndeclaredGrants(api, declared, { types, members });
+  const allGrants = await findUndeclaredGrants(api, declared, { types, members });
   const grants = await omitDerived(allGrants, findDerivation);
   const entities = grants.flatMap(({ path, loses }) =>
     loses === undefined ? [] : { path, collection: entityFolder, loses, isIrreplaceable: true },

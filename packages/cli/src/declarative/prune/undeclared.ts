@@ -61,12 +61,12 @@ export const builtInOidcResources: ReadonlyMap<string, JsonObject> = new Map([
  * Returns the undeclared resources of one namespace, in deletion order. Only folders with a declared resource are
  * considered: a file without policies prunes no policies. Entities and KV secrets are never included.
  *
- * @param types - The server's engine types. Without them, no mount or resource in a mount is included.
+ * @param types - The server's engine types.
  */
 export async function findUndeclaredResources(
   api: ApiClient,
   declared: readonly DeclaredResource[],
-  types: JsonObject | undefined,
+  types: JsonObject,
 ): Promise<readonly UndeclaredResource[]> {
   const isDeclared = createDeclarationTest(declared);
   const usedFolders = new Set(declared.flatMap(({ path }) => listFoldersAndSelf(path)));
@@ -81,13 +81,12 @@ export async function findUndeclaredResources(
   const found: UndeclaredResource[] = [];
   for (const folder of [...folders].toSorted((a, b) => deletionOrder(a) - deletionOrder(b))) {
     if (folder === 'sys/mounts' || folder === 'sys/auth') {
-      for (const mount of types === undefined ? [] : await listDescribedMounts(api, folder, types))
+      for (const mount of await listDescribedMounts(api, folder, types))
         if (isUnused(mount.entry))
           found.push({ path: mount.entry, collection: folder, ...(await findMountLoss(api, mount)) });
       continue;
     }
-    for (const resource of await listCollection(api, folder, types ?? {}))
-      if (isUnused(resource.path)) found.push(resource);
+    for (const resource of await listCollection(api, folder, types)) if (isUnused(resource.path)) found.push(resource);
   }
   return found;
 }
@@ -99,7 +98,7 @@ export async function findUndeclaredResources(
 export async function requireReplaceableMount(api: ApiClient, path: string): Promise<void> {
   const table = (['sys/mounts', 'sys/auth'] as const).find((name) => path.startsWith(`${name}/`));
   if (table === undefined) return;
-  const mounts = await listDescribedMounts(api, table, (await readEngineTypes(api)) ?? {});
+  const mounts = await listDescribedMounts(api, table, await readEngineTypes(api));
   const mount = mounts.find(({ entry }) => entry === path);
   const { isIrreplaceable, loses } = mount === undefined ? noLoss : await findMountLoss(api, mount);
   if (isIrreplaceable)

@@ -2,13 +2,12 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getServicePath } from '@lockstep/service/names';
 import type { ApiClient } from '../../api.ts';
 import { mapServices } from '../../services/requests.ts';
-import { serviceHandler, supportsServices } from '../kinds/services.ts';
+import { serviceHandler } from '../kinds/services.ts';
 import { listResourceNames } from '../list-resources.ts';
 import type { DerivationFinder } from '../../services/derivation.ts';
 
 /** Returns the definitions of a namespace's services, by name. */
 export async function exportServices(api: ApiClient): Promise<JsonObject> {
-  if (!(await supportsServices(api))) return {};
   const entries = await mapServices(await listResourceNames(api, 'sys/services'), async (name) => {
     const path = getServicePath(name);
     return [name, await serviceHandler.read(api, { kind: 'service', path, data: {}, hidden: new Set(), place: path })];

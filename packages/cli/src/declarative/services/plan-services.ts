@@ -6,9 +6,9 @@ import { isJsonObject } from '@lockstep/contract/json';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ApiClient } from '../../api.ts';
-import { CliError, createLocalError } from '../../failure.ts';
+import { CliError } from '../../failure.ts';
 import { checkService, mapServices } from '../../services/requests.ts';
-import { serviceHandler, supportsServices } from '../kinds/services.ts';
+import { serviceHandler } from '../kinds/services.ts';
 import type { Plan, PlanStep } from '../plan.ts';
 import { withSourceLocation } from '../source-location.ts';
 import { type DeclaredService, listNamedPkiRoles } from './declared-service.ts';
@@ -88,13 +88,4 @@ function diffDefinitions(current: JsonObject, desired: JsonObject): readonly Fie
   return [...new Set([...after.keys(), ...before.keys()])]
     .filter((field) => !isDeepStrictEqual(before.get(field), after.get(field)))
     .map((field) => ({ field, now: before.get(field), wanted: after.get(field) ?? null }));
-}
-
-/** Throws if the server has no route for services. There, every service would appear to be missing. */
-export async function requireServiceRoutes(api: ApiClient, first: DeclaredService): Promise<void> {
-  if (await withSourceLocation(first, () => supportsServices(api))) return;
-  throw createLocalError(
-    `${first.place}: the server does not support services`,
-    'Nothing was changed. Upgrade the cluster, or declare policies and roles instead.',
-  );
 }

@@ -191,11 +191,7 @@ async function checkLeases(request: Requester): Promise<Finding> {
 async function checkLogins(request: Requester, nowMs: number): Promise<Finding> {
   const { data } = await request('sys/login-failures', { query: { all_nodes: 'true' } });
   const recent = asObjectArray(data['failures']).filter(({ time }) => nowMs - Date.parse(asString(time)) < hourMs);
-  // During an upgrade, the request may reach an older build than the one that served this page.
-  const unchecked =
-    'failed_nodes' in data
-      ? listUncheckedNodes(data)
-      : [`Only ${asString(data['node'])} was checked: it runs an older build`];
+  const unchecked = listUncheckedNodes(data);
   const scope = unchecked.length === 0 ? '' : ' on the nodes that were checked';
   return {
     needsAttention: recent.length + unchecked.length > 0,

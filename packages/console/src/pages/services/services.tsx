@@ -110,8 +110,8 @@ function Unavailable(): JSX.Element {
   return (
     <EmptyState title="Services are not available">
       <p>
-        Your policies do not allow listing them, or this node runs an older version. The{' '}
-        <a href={buildLink('overview')}>overview</a> shows your secrets and roles.
+        Your policies do not allow listing them. The <a href={buildLink('overview')}>overview</a> shows your secrets and
+        roles.
       </p>
     </EmptyState>
   );

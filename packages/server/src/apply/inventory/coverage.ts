@@ -9,7 +9,7 @@ type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 /** Why uses may be missing. docs/design/access-inventory.md explains each reason. */
 export type GapReason =
-  | 'before-upgrade'
+  | 'before-record'
   | 'unclean-stop'
   | 'worker-lost'
   | 'member-removed'
@@ -32,7 +32,7 @@ export function advanceCoverage(state: PointState, report: Omit<CoverageReported
     startMs: nowMs,
     rollbackId,
     members: [],
-    gaps: [createGap('before-upgrade', 0, nowMs)],
+    gaps: [createGap('before-record', 0, nowMs)],
   };
   const gaps = [...before.gaps];
   let { members } = before;

@@ -1,8 +1,5 @@
 import type { UseLimits } from './facts.generated.ts';
 
-/** The first fact version at which a cluster records uses. */
-export const usesFactVersion = 7;
-
 /** The pools among which a caller's uses are divided, so that one kind cannot displace another. The numbers are stored. */
 export const usePools = { mounted: 0, builtIn: 1, missing: 2, event: 3, login: 4, folder: 5, mount: 6 } as const;
 

@@ -3,7 +3,7 @@ import { failedLoginsPrefix } from '@lockstep/auth/lockout/failures';
 import { createRouteFactory, defineEngine, type Engine, type EngineClass } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
-import { pluginFactVersion, pluginMountKind } from '@lockstep/engine-system/mount-plugin';
+import { pluginMountKind } from '@lockstep/engine-system/mount-plugin';
 import { matchesSpecialPath } from '@lockstep/plugin-host/special-paths';
 import { applyPluginFact } from './apply.ts';
 import { type PluginFact, pluginFacts, type RunningPlugin } from './facts.generated.ts';
@@ -49,7 +49,6 @@ function definePluginEngine(engineClass: EngineClass, access: PathAccess): Engin
   return defineEngine<PluginFact>({
     class: engineClass,
     kind: pluginMountKind,
-    since: pluginFactVersion,
     description: 'An external plugin',
     facts: pluginFacts,
     // A plugin marks no field as secret.

@@ -8,7 +8,7 @@ export interface DerivedReference {
   readonly mount: string;
   /** API path, relative to the mount. */
   readonly path: string;
-  /** The fields of a role, or the digest of a policy, when it was derived, in JSON. Older builds set it only for PKI roles. */
+  /** The fields of a role, or the digest of a policy, when it was derived, in JSON. */
   readonly copyJson: string;
 }
 export const derivedReferenceCodec: wire.MessageCodec<DerivedReference> = wire.message({
@@ -42,7 +42,7 @@ export interface ServiceRecord {
   readonly loginMount: string;
   /** Paths of the PKI mounts whose trust bundles the service's hosts report. */
   readonly pkiMounts: readonly string[];
-  /** The links of whoever chose or confirmed the place. This and the next two fields require fact version 9. */
+  /** The links of whoever chose or confirmed the place. */
   readonly placeLinks: readonly Link[];
   /** The links of those who last changed or confirmed the definition. */
   readonly authorLinks: readonly Link[];
@@ -124,7 +124,7 @@ export const revocationExpiredCodec: wire.MessageCodec<RevocationExpired> = wire
   name: wire.text(1),
 });
 
-/** Limits the services of an identity group. Used both in the log and in the state. Requires fact version 9. */
+/** Limits the services of an identity group. Used both in the log and in the state. */
 export interface OwnerRecord {
   /** The group's name when the record was written, in lower case. */
   readonly name: string;
@@ -146,7 +146,7 @@ export const ownerDeletedCodec: wire.MessageCodec<OwnerDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** An administrator's edits of a derived object that a team has deleted. Requires fact version 9. */
+/** An administrator's edits of a derived object that a team has deleted. */
 export interface RetainedEdits {
   /** Identifies the object and its successors. */
   readonly key: string;

@@ -20,7 +20,7 @@ export interface Webhook {
    */
   readonly policies: readonly string[];
   readonly entityId: string;
-  /** The links of the token that last configured the webhook. Requires fact version 7. */
+  /** The links of the token that last configured the webhook. */
   readonly links: readonly Link[];
 }
 export const webhookCodec: wire.MessageCodec<Webhook> = wire.message({

@@ -5,7 +5,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { memberAuditSearchTimeoutMs } from '../../limits.ts';
-import { auditSearchTopic, formatFailedNode, type MemberQueries } from '../../background/member-queries.ts';
+import { formatFailedNode, type MemberQueries } from '../../background/member-queries.ts';
 import { mergeAuditPages } from './merge-pages.ts';
 import type { NodeAuditSearcher, AuditSearchRequestToNode, AuditSearchResponseFromNode } from './node-search.ts';
 
@@ -36,8 +36,7 @@ export function createClusterAuditSearch(
   local: NodeAuditSearcher,
 ): ClusterAuditSearch {
   const search = queries.define(peers, {
-    topic: auditSearchTopic,
-    since: 5,
+    topic: 'audit-search',
     timeoutMs: memberAuditSearchTimeoutMs,
     handle: (request: AuditSearchRequestToNode) => local.search(request),
   });

@@ -19,7 +19,6 @@ export interface AuditSearchRequestToNode {
 }
 
 export type AuditSearchResponseFromNode =
-  /** A member with an earlier build omits `logStartTime`. */
   | { readonly kind: 'page'; readonly device: string; readonly page: AuditActionsPage; readonly logStartTime?: string }
   | MemberRefusal;
 

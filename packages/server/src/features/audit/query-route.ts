@@ -2,7 +2,6 @@ import { auditOutcomes } from '@lockstep/audit/query-trail';
 import type { Call, Reply, Route } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
@@ -74,11 +73,10 @@ export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: A
       const [node, device] = [emptyToUndefined(input.node), emptyToUndefined(input.device)];
       const query = buildQuery(call, input);
       const apiPath = query.path && resolvePath(call, query.namespace ?? '', query.path);
-      // A member with an earlier build matches only the path that was logged.
-      const path = call.factVersion < 7 ? apiPath : query.path;
+      const { path } = query;
       const paths = [...new Set([apiPath, path])].filter((one) => one !== undefined);
       const run = async (filters: Query): Promise<Reply> => {
-        const reply = await search(call, { node, device, query: { ...filters, path } });
+        const reply = await search(call, { node, device, query: filters });
         return { ...reply, data: { ...reply.data, paths } };
       };
       if (call.namespace.id === rootNamespace) return { reply: await run(query) };
@@ -117,27 +115,18 @@ type Query = AuditFileSearchParams['query'];
 
 function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
   const { operation, outcome, since, until, limit } = input;
-  const recentFilters = {
+  const [spiffeId, host] = [emptyToUndefined(input.spiffe_id), emptyToUndefined(input.host)];
+  return {
     role: emptyToUndefined(input.role),
     user: emptyToUndefined(input.user),
     outcome,
     remoteAddress: emptyToUndefined(input.remote_address),
     requestId: emptyToUndefined(input.request_id),
-  };
-  // A member with an earlier build would ignore these filters.
-  if (Object.values(recentFilters).some((value) => value !== undefined))
-    requireFactVersion(call, 6, 'an audit search by role, user, outcome, remote_address or request_id');
-  const [spiffeId, host] = [emptyToUndefined(input.spiffe_id), emptyToUndefined(input.host)];
-  if ((spiffeId ?? host) !== undefined) requireFactVersion(call, 7, 'an audit search by spiffe_id or host');
-  return {
-    ...recentFilters,
     spiffeId,
     host,
     namespace: emptyToUndefined(input.namespace),
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
-    // An earlier build logs and finds every write as `update`.
-    operation: operation === 'write' ? 'update' : operation,
-    includesCreate: operation === 'write',
+    operation,
     accessor: emptyToUndefined(input.accessor),
     entity: emptyToUndefined(input.entity_id),
     displayName: emptyToUndefined(input.display_name),
@@ -150,8 +139,6 @@ function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
 }
 
 function restrictToNamespace(call: Call, query: Query): Query {
-  // A member with an earlier build would ignore `tenantId`, and return the requests of all namespaces.
-  requireFactVersion(call, 6, 'an audit search in a namespace');
   if (query.accessor?.startsWith('hmac-sha256:') === true)
     throw fieldError('accessor', 'must be a plain accessor outside the root namespace');
   const { id, path } = call.namespace;

@@ -85,6 +85,7 @@ export async function admitNode(
     reply: {
       data: {
         cluster_id: deps.clusterId,
+        fact_version: call.factVersion,
         certificate: encodePem('CERTIFICATE', certificate),
         ca: encodePem('CERTIFICATE', authority.certificate),
         members: await listPeers(deps.consensus, claim.node),

@@ -16,8 +16,6 @@ import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../reques
 import type { RequestContext } from '../../request/admitted-request.ts';
 import type { UseObserver } from '../../request/inventory/use-recorder.ts';
 
-/** Builds that write an earlier fact version do not accept the cookie. */
-const sessionFactVersion = 6;
 const route = createRouteFactory<TokenFact>();
 
 /** A session needs `update` on this path. */
@@ -68,7 +66,6 @@ export function sessionRoutes(runtime: TokenVerifier): Engine {
 
 /** Explains why a token cannot have a session cookie. Returns undefined if it can. */
 function findSessionObstacle(runtime: TokenVerifier, token: Token): string | undefined {
-  if (runtime.factVersion < sessionFactVersion) return 'session cookies are available after the upgrade is finished';
   if (token.policies.includes(rootPolicyName)) return 'a root token cannot have a session cookie';
   if (token.numUses > 0) return 'a limited-use token cannot have a session cookie';
   const acl = resolvePermissions(runtime, token, readScope(runtime, getTokenNamespace(token)))?.acl;

@@ -8,7 +8,6 @@ import {
   carriedContainmentsCodec,
   containmentCodec,
 } from '@lockstep/auth/token/facts.generated';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { recordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
@@ -51,10 +50,9 @@ export async function listUnwrittenContainments(runtime: CarryoverRuntime): Prom
 
 /**
  * Records the containments that the state lacks. It omits their releases, because the restore has brought back the
- * passwords and secret IDs that were replaced before them. Does nothing until the state's upgrade is finished.
+ * passwords and secret IDs that were replaced before them.
  */
 export async function writeContainmentsBack(runtime: LogWriter, containments: readonly Containment[]): Promise<void> {
-  if (runtime.factVersion < provenanceFactVersion) return;
   const missing = await filterYielding(containments, (one) => isMissing(runtime, one));
   await recordInBatches(runtime, missing, {
     countMax: recordsPerBatchMax,

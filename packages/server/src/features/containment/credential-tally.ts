@@ -61,7 +61,7 @@ export function toCredentialList({ counts, items }: Holdings): CredentialList {
   return { total: Object.values(counts).reduce((sum, count) => sum + count), counts, items };
 }
 
-/** Reports whether nothing says who obtained a credential, as for one from before fact version 7. */
+/** Reports whether nothing says who obtained a credential, as for an imported one. */
 export function isUnlinked(credential: Credential): boolean {
   if (credential.kind !== 'token')
     return credential.links.every(({ timeMs }) => timeMs === 0) && credential.links.length <= 1;

@@ -5,10 +5,8 @@ import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import type { ContainmentList } from '@lockstep/contract/containment-reports';
 import { parseDuration } from '@lockstep/contract/duration';
 import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, integerField, listField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { PageRequest } from '@lockstep/contract/list-page';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -78,7 +76,7 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
         fields: containFields,
         handle: async (call, fields) => {
           const sinceSeconds = fields.since.trim() === '' ? undefined : parseDuration('since', fields.since);
-          const options = { ...fields, sinceSeconds, principal: parseSelector(call, fields) };
+          const options = { ...fields, sinceSeconds, principal: parseSelector(fields) };
           if (!fields.dry_run) return await contain(runtime, call, options);
           return {
             reply: {
@@ -97,7 +95,7 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
 
 function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
   const find = (call: Call, fields: { readonly principal: string }): Promise<Containment> =>
-    requireContainment(runtime, call, parseSelector(call, fields));
+    requireContainment(runtime, call, parseSelector(fields));
   const items = listField({ description: 'IDs or paths of items, or evidence', required: true, max: pageSizeMax });
   return [
     route({
@@ -142,8 +140,7 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
   ];
 }
 
-function parseSelector(call: Call, fields: { readonly principal: string }): Secret {
-  requireFactVersion(call, provenanceFactVersion, 'containment');
+function parseSelector(fields: { readonly principal: string }): Secret {
   return Secret.fromText(fields.principal.trim());
 }
 

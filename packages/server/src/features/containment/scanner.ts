@@ -9,7 +9,6 @@ import {
 } from '@lockstep/auth/token/containment/records';
 import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
 import { rootNamespace, TimeMs } from '@lockstep/contract/ids';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -80,7 +79,6 @@ export class ContainmentScanner {
   async run(): Promise<boolean> {
     const { runtime, signal } = this.#options;
     const { restoredIndex } = runtime;
-    if (runtime.factVersion < provenanceFactVersion) return false;
     if (restoredIndex !== this.#writtenIndex)
       await runtime.jobFailures.attempt('the recording of containments after a restore', async () => {
         await writeContainmentsBack(runtime, await listUnwrittenContainments(runtime));

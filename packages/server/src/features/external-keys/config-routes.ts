@@ -1,7 +1,5 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type Fields, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
@@ -159,7 +157,6 @@ export function createRegionRoutes(verifier: WriteVerifier): readonly Route<Syst
 }
 
 async function createConfig(call: Call, name: string, plugin: string): Promise<ExternalKeyConfig> {
-  requireFactVersion(call, externalKeysFactVersion, 'an external key');
   requireValidName('config', name);
   const stored = readExternalKeyConfig(call.state, name);
   if (stored !== undefined && (stored.keys.length > 0 || stored.connections.length > 1))

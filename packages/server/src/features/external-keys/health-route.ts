@@ -1,6 +1,5 @@
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
 import { externalKeyConfigPrefix, readExternalKeyConfig } from '@lockstep/engine-system/external-keys';
@@ -26,7 +25,6 @@ export function createHealthRoute(
   const check = createCachedCheck(runtime, signer);
   const query = memberQueries.define(consensus, {
     topic: 'external-key-health',
-    since: externalKeysFactVersion,
     timeoutMs: checkQueryTimeoutMs,
     handle: async ({ namespace }: { readonly namespace: NamespaceId }) => ({
       kind: 'checked' as const,

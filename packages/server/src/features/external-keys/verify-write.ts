@@ -1,6 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Consensus } from '@lockstep/core/port';
 import { type ExternalKeyConfig, externalKeyConfigCodec } from '@lockstep/engine-system/facts.generated';
@@ -27,7 +26,6 @@ export type WriteVerifier = (call: Call, config: ExternalKeyConfig, region: stri
 export function defineWriteVerifier(signer: ExternalSigner, { consensus, memberQueries }: Members): WriteVerifier {
   const query = memberQueries.define(consensus, {
     topic: 'external-key-verification',
-    since: externalKeysFactVersion,
     timeoutMs: checkQueryTimeoutMs,
     handle: async ({ namespace, encoded }: { readonly namespace: NamespaceId; readonly encoded: string }) => {
       const config = externalKeyConfigCodec.decode(Buffer.from(encoded, 'base64'));

@@ -3,7 +3,6 @@ import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/aut
 import { hostPrefix } from '@lockstep/auth/identity/hosts/records';
 import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { assert, fieldError } from '@lockstep/contract/errors';
-import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
 import { integerField, textField } from '@lockstep/contract/fields';
 import type { HostIdentity } from '@lockstep/contract/service-reports';
 import type { Consensus } from '@lockstep/core/port';
@@ -65,7 +64,6 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         summary: 'Create a host, and return its login in a single-use token',
         fields: hostFields,
         handle: async (call, fields) => {
-          requireFactVersion(call, serviceFactVersion, 'inviting a host');
           const [group, name] = [requireName('group', fields.group), requireHostName(fields.name)];
           const { membership } = deps.consensus.status();
           return await inviteHost(runtime, call, { group, name, membership, requests: deps.openGroup(call, group) });

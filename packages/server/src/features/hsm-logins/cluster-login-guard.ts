@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { externalKeysFactVersion } from '@lockstep/contract/external-key';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Consensus } from '@lockstep/core/port';
 import type { LoginAttempt, LoginGuard } from '@lockstep/pkcs11/login-guard';
@@ -129,8 +128,6 @@ export class ClusterLoginGuard implements LoginGuard, Disposable {
     const peers = this.#peers;
     if (peers === undefined || this.#isClosed) return [];
     const { id, members, reports } = peers.status();
-    const canAnswer = (node: NodeId): boolean =>
-      (reports.get(node)?.build?.supportedVersion ?? 0) >= externalKeysFactVersion;
     const call = { data: Buffer.from(JSON.stringify(request)), timeoutMs: peerQueryTimeoutMs, isTlsOnly: true };
     const ask = async (to: NodeId) => {
       const outcome = await callReachableMember(peers, { ...call, to });
@@ -139,7 +136,9 @@ export class ClusterLoginGuard implements LoginGuard, Disposable {
         response: outcome.kind === 'host' ? parseMessage(responseSchema, outcome.data) : undefined,
       };
     };
-    return await Promise.all(members.filter(({ node }) => node !== id && canAnswer(node)).map(({ node }) => ask(node)));
+    return await Promise.all(
+      members.filter(({ node }) => node !== id && reports.has(node)).map(({ node }) => ask(node)),
+    );
   }
 }
 

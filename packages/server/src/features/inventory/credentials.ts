@@ -143,7 +143,7 @@ export function findLoginPrincipal(credential: Credential): string | undefined {
   return deriveLoginPrincipal(credential.mount.view, credential.stored.login.aliasName);
 }
 
-/** Returns a lease's links. A lease from before fact version 7 has those of its token, while that exists. */
+/** Returns a lease's links. A lease that stores none has those of its token, while that exists. */
 export function readLeaseLinks(runtime: StateReader, lease: Lease): readonly Link[] {
   if (lease.links.length > 0) return lease.links;
   const state = getScanState(runtime, clusterMounts.token);

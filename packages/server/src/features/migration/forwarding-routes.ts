@@ -34,7 +34,7 @@ import {
   migrationWritePauseSecondsDefault,
   migrationWritePauseSecondsMax,
 } from './limits.ts';
-import { buildRevertFacts, buildSwitchFacts, startStateTracking } from './mount-state.ts';
+import { buildRevertFacts, buildSwitchFacts } from './mount-state.ts';
 import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
 
 type Runtime = Pick<StateReader, 'areExternalCallsAllowed' | 'state'>;
@@ -127,7 +127,7 @@ function configureRoute(runtime: Runtime): Route<ForwardingFact> {
       };
       await requireVault(vault, call.signal);
       return {
-        facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call), ...startStateTracking(call)],
+        facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call)],
         reply: {},
       };
     },
@@ -164,7 +164,7 @@ function mountRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
         return {
           facts: [
             { type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs },
-            ...buildRevertFacts(runtime, call, mount, fields.revert),
+            ...buildRevertFacts(runtime, mount, fields.revert),
           ],
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };

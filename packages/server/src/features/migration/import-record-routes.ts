@@ -1,6 +1,5 @@
 import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { refuseNulls, textField } from '@lockstep/contract/fields';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
@@ -8,12 +7,7 @@ import { importRecordKey, importRecordPrefix, readImportRecord } from '@lockstep
 import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { importRecordsPerPageMax, importSourceLengthMax } from './limits.ts';
-import {
-  hasUntrackedMigration,
-  importRecordsFactVersion,
-  isSwitchedByForwarding,
-  readMountState,
-} from './mount-state.ts';
+import { isSwitchedByForwarding, readMountState } from './mount-state.ts';
 import { createStagingRoutes } from './staging-routes.ts';
 import { createTakeOverRoute, type InstanceWaiter } from './take-over-route.ts';
 
@@ -31,7 +25,7 @@ export function importRecordRoutes(runtime: LogWriter, awaitInstances: InstanceW
     routes: [
       ...mountRoutes(runtime),
       listRoute(),
-      ...objectRoutes(runtime),
+      ...objectRoutes(),
       ...createStagingRoutes(runtime),
       createTakeOverRoute(runtime, awaitInstances),
     ],
@@ -64,7 +58,6 @@ function mountRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         state: textField({ description: 'The new state', oneOf: ['copied', 'switched'], required: true }),
       }),
       handle: (call, fields) => {
-        requireRecords(call);
         const mount = toMountPath(fields.path);
         const current = readMountState(runtime, getCallScope(call), mount);
         if (current !== (fields.state === 'copied' ? 'none' : 'copied')) return { reply: { data: { state: current } } };
@@ -103,7 +96,6 @@ function listRoute(): Route<SystemFact> {
       after: textField({ description: 'Last path of the previous page', default: '' }),
     }),
     handle: async (call, { prefix, after }) => {
-      requireRecords(call);
       const from = after > prefix ? `${after}\0` : prefix;
       const range = { prefix: importRecordKey(prefix), from: importRecordKey(from), limit: importRecordsPerPageMax };
       const records = (await call.state.keys(range))
@@ -114,18 +106,17 @@ function listRoute(): Route<SystemFact> {
   });
 }
 
-function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
+function objectRoutes(): readonly Route<SystemFact>[] {
   const common = { path: 'import/objects/:path*', needsSudo: true };
   const path = textField({ description: 'API path of the object, such as sys/policies/acl/web', required: true });
   return [
     route({
       ...common,
       operation: 'read',
-      summary: 'Read whether an object was imported; unknown means that an earlier version may have imported it',
+      summary: 'Read whether an object was imported',
       fields: { path },
       handle: (call, fields) => {
-        const absent = hasUntrackedMigration(runtime, getCallScope(call)) ? 'unknown' : 'none';
-        return { reply: { data: { state: readImportRecord(call.state, fields.path)?.state ?? absent } } };
+        return { reply: { data: { state: readImportRecord(call.state, fields.path)?.state ?? 'none' } } };
       },
     }),
     route({
@@ -138,8 +129,7 @@ function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         source: textField({ description: 'ID of the source Vault', default: '', max: importSourceLengthMax }),
         local_name: textField({ description: 'For the state renamed, the name of the copy', default: '' }),
       }),
-      handle: (call, { path: at, state, source, local_name: name }) => {
-        requireRecords(call);
+      handle: (_call, { path: at, state, source, local_name: name }) => {
         if ((state === 'renamed') === (name === ''))
           throw fieldError('local_name', 'must be set if and only if state is renamed');
         const localName = name === '' ? '' : parsePolicyName('local_name', name);
@@ -158,8 +148,4 @@ function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
 
 function deleteRecord({ state }: Call, path: string): readonly SystemFact[] {
   return readImportRecord(state, path) === undefined ? [] : [{ type: 'importRecordDeleted', path }];
-}
-
-function requireRecords(call: Call): void {
-  requireFactVersion(call, importRecordsFactVersion, 'an import');
 }

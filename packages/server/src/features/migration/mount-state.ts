@@ -5,13 +5,7 @@ import { isReadOperation } from '@lockstep/contract/operation';
 import { awaitsTakeOver, awaitsTakeOverOption } from '@lockstep/contract/take-over';
 import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import type { ForwardingFact } from '@lockstep/engine-system/forwarding/facts.generated';
-import {
-  isMountForwarded,
-  readSourceVaultConfig,
-  readStoredMountState,
-  sourceVaultUseKey,
-  stateTrackingKey,
-} from '@lockstep/engine-system/forwarding/records';
+import { isMountForwarded, readStoredMountState } from '@lockstep/engine-system/forwarding/records';
 import { readImportRecord } from '@lockstep/engine-system/import-records';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -29,9 +23,6 @@ import { rootScope, type Scope, type ScopedRequest } from '../../request/scope.t
  */
 export type MountMigrationState = 'none' | 'copied' | 'forwarded' | 'switched' | 'reverted';
 
-/** The first fact version with mount states and import records. */
-export const importRecordsFactVersion = 6;
-
 /** Header with which the importer marks its requests, so that a concurrent switch stops its writes. */
 const importHeader = 'x-lockstep-import';
 
@@ -46,34 +37,13 @@ export function readMountState(runtime: Runtime, scope: Scope, path: string): Mo
     if (stored !== '') return 'switched';
   }
   const recorded = readImportRecord(runtime.state(scope.mounts.system), path)?.state;
-  if (recorded === 'copied' || recorded === 'switched') return recorded;
-  if (!hasUntrackedMigration(runtime, scope)) return 'none';
-  const wasForwarded = forwarding.get(sourceVaultUseKey({ kind: 'request', mount: path })) !== undefined;
-  return wasForwarded || isMountedLocally(runtime, scope, path) ? 'switched' : 'none';
+  return recorded === 'copied' || recorded === 'switched' ? recorded : 'none';
 }
 
 /** Reports whether a mount is switched, and would remain so without its import record. */
 export function isSwitchedByForwarding(runtime: Runtime, scope: Scope, path: string): boolean {
   if (scope.id !== rootNamespace || readMountState(runtime, scope, path) !== 'switched') return false;
-  return (
-    readStoredMountState(runtime.state(clusterMounts.forwarding), path) !== '' || hasUntrackedMigration(runtime, scope)
-  );
-}
-
-/**
- * Reports whether a source Vault was configured before fact version 6. Any local mount may then have been switched, and any
- * object imported, without a record.
- */
-export function hasUntrackedMigration(runtime: Runtime, scope: Scope): boolean {
-  const forwarding = runtime.state(clusterMounts.forwarding);
-  return scope.id === rootNamespace && forwarding.get(stateTrackingKey) === undefined && wasConfigured(forwarding);
-}
-
-function wasConfigured(forwarding: Call['state']): boolean {
-  return (
-    readSourceVaultConfig(forwarding) !== undefined ||
-    forwarding.get(sourceVaultUseKey({ kind: 'start', mount: '' })) !== undefined
-  );
+  return readStoredMountState(runtime.state(clusterMounts.forwarding), path) !== '';
 }
 
 /** Reports whether a mount is the copy of a plugin or AWS mount that starts only when the source Vault has stopped. */
@@ -85,18 +55,12 @@ function isMountedLocally(runtime: Runtime, scope: Scope, path: string): boolean
   return readMountTable(runtime.state(scope.mounts.system)).byPath.has(path);
 }
 
-/** Returns the facts to record when a source Vault is configured. */
-export function startStateTracking({ state, factVersion }: Call): readonly ForwardingFact[] {
-  return factVersion < importRecordsFactVersion || wasConfigured(state) ? [] : [{ type: 'stateTrackingStarted' }];
-}
-
 /** Returns the facts to record when the forwarding of mounts ends. A path without a local mount has nothing to protect. */
 export function buildSwitchFacts(
   runtime: Runtime,
-  call: Pick<Call, 'factVersion' | 'state'>,
+  call: Pick<Call, 'state'>,
   paths: readonly string[],
 ): readonly ForwardingFact[] {
-  if (call.factVersion < importRecordsFactVersion) return [];
   const forwarded = paths.filter((path) => isMountForwarded(call.state, path));
   return [...Map.groupBy(forwarded, (path) => (isMountedLocally(runtime, rootScope, path) ? 'switched' : ''))].map(
     ([state, group]) => ({ type: 'mountStateSet', paths: group, state }),
@@ -108,21 +72,14 @@ export function buildSwitchFacts(
  *
  * @throws {LockstepError} `failed-precondition` if the mount is switched and `reverts` is false.
  */
-export function buildRevertFacts(
-  runtime: Runtime,
-  call: Call,
-  path: string,
-  reverts: boolean,
-): readonly ForwardingFact[] {
+export function buildRevertFacts(runtime: Runtime, path: string, reverts: boolean): readonly ForwardingFact[] {
   if (readMountState(runtime, rootScope, path) !== 'switched') return [];
   if (!reverts)
     throw new LockstepError(
       'failed-precondition',
       `mount ${path} is switched, and forwarding it would hide every change made here since; to do so, pass revert=true`,
     );
-  return call.factVersion < importRecordsFactVersion
-    ? []
-    : [{ type: 'mountStateSet', paths: [path], state: 'reverted' }];
+  return [{ type: 'mountStateSet', paths: [path], state: 'reverted' }];
 }
 
 /** Rejects a write by an importer that started before the mount was switched. */

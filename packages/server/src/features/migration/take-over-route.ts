@@ -89,7 +89,7 @@ function buildBatch(
   add(mounts.system, systemFacts.encode({ ...mount, type: 'mountTuned', options }));
   const state = runtime.state(clusterMounts.forwarding);
   if (call.namespace.id === rootNamespace && isMountForwarded(state, path)) {
-    const switched = buildSwitchFacts(runtime, { state, factVersion: runtime.factVersion }, [path]);
+    const switched = buildSwitchFacts(runtime, { state }, [path]);
     for (const fact of [{ type: 'mountMoved', path } as const, ...switched])
       add(clusterMounts.forwarding, forwardingFacts.encode(fact));
   } else

@@ -1,7 +1,6 @@
 // The routes that limit namespaces. See docs/operations/namespace-limits.md.
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
   type FieldSpec,
   type FieldValues,
@@ -99,7 +98,7 @@ export const defaultQuotaRoutes: readonly Route<NamespaceFact>[] = [
     path: defaultQuotaPath,
     summary: 'Set the quota that new namespaces get',
     fields: quotaFields,
-    handle: (call, fields) => setDefaultQuota(call, mergeQuota(readDefaultQuota(call.state), fields)),
+    handle: (call, fields) => setDefaultQuota(mergeQuota(readDefaultQuota(call.state), fields)),
   }),
   route({
     operation: 'read',
@@ -113,12 +112,11 @@ export const defaultQuotaRoutes: readonly Route<NamespaceFact>[] = [
     path: defaultQuotaPath,
     summary: 'Give new namespaces no quota',
     fields: {},
-    handle: (call) => setDefaultQuota(call, undefined),
+    handle: () => setDefaultQuota(undefined),
   }),
 ];
 
-function setDefaultQuota(call: Call, quota: NamespaceQuota | undefined): Decision<NamespaceFact> {
-  requireFactVersion(call, 6, 'setting default quotas');
+function setDefaultQuota(quota: NamespaceQuota | undefined): Decision<NamespaceFact> {
   return {
     facts: [{ type: 'defaultQuotaSet', quota }],
     reply: {},

@@ -14,8 +14,6 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { pluginFactVersion } from '@lockstep/engine-system/mount-plugin';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -139,7 +137,6 @@ async function register(
   fields: FieldValues<typeof registration>,
 ): Promise<Decision<SystemFact>> {
   const isDatabase = requireType(fields.type) === 'database';
-  if (!isDatabase) requireFactVersion(call, pluginFactVersion, `registering a plugin of type ${fields.type}`);
   if (fields.oci) throw fieldError('oci', 'is not supported: plugins must be local files');
   const plugin = validatePlugin(fields);
   if (plugins.settings.pluginDirectory === undefined)

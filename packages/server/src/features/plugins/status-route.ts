@@ -2,7 +2,6 @@ import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Consensus } from '@lockstep/core/port';
-import { pluginFactVersion } from '@lockstep/engine-system/mount-plugin';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { readRunningPlugin } from '../../apply/plugins/records.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
@@ -34,7 +33,6 @@ export function createStatusRoute(source: StatusSource): Route<never> {
   const { runtime, consensus } = source;
   const query = source.memberQueries.define<object, NodeReport>(consensus, {
     topic: 'plugin-status',
-    since: pluginFactVersion,
     timeoutMs: binaryCheckTimeoutMs,
     handle: () => buildReport(source),
   });

@@ -22,13 +22,13 @@ export function buildHostFact({ factVersion }: Versioned, fact: HostFact): FactR
 export const buildDoneFact = (runtime: Versioned, job: JobCompleted): FactRecord =>
   buildHostFact(runtime, { type: 'jobCompleted', ...job });
 
-/** Returns the fact that sets a job's time, or none before fact version 6. */
+/** Returns the fact that sets a job's time. */
 export function buildScheduleFacts(
   runtime: Versioned,
   { mount, key }: ScheduledJobId,
   atMs: number,
 ): readonly FactRecord[] {
-  return runtime.factVersion < 6 ? [] : [buildHostFact(runtime, { type: 'jobScheduled', mount, key, atMs })];
+  return [buildHostFact(runtime, { type: 'jobScheduled', mount, key, atMs })];
 }
 
 /** Returns the record of a job's consecutive failures. If there are none, it has 0 attempts and starts at `nowMs`. */

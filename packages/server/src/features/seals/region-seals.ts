@@ -56,7 +56,6 @@ export function defineRegionSealCheck(dependencies: {
   const testCached = createCachedSealTest(sealController);
   const query = memberQueries.define(consensus, {
     topic: 'region-seals',
-    since: 6,
     timeoutMs: 2 * regionSealCheckTimeoutMs,
     handle: async ({ names }: { readonly names: readonly string[] }) => ({
       kind: 'tested' as const,

@@ -1,6 +1,5 @@
 // Records who placed and changed a service. See "Services" in docs/design/containment.md.
 import type { Call } from '@lockstep/contract/engine';
-import { serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
 import { appendLinks, handOverLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
@@ -23,8 +22,7 @@ export function recordAuthor(
   { name, definitionJson, hasMoved }: Pick<ServiceRecord, 'name' | 'definitionJson'> & { readonly hasMoved: boolean },
 ): Authorship {
   const { placeLinks = [], authorLinks = [], movedMs = 0 } = before ?? {};
-  if (call.factVersion < serviceOwnerFactVersion || before?.definitionJson === definitionJson)
-    return { placeLinks, authorLinks, movedMs };
+  if (before?.definitionJson === definitionJson) return { placeLinks, authorLinks, movedMs };
   const authors = appendAuthor(call, authorLinks);
   if (before !== undefined && !hasMoved) return { placeLinks, authorLinks: authors, movedMs };
   const hadPlace = hasMoved || readRevokedMs(call.state, name) !== undefined;

@@ -55,9 +55,7 @@ export async function reconcileObjects(
     if (stored !== undefined && old === undefined)
       throw refuse(object, `needs to create ${object.path}, which already exists; delete it, or choose another name`);
     const key = getEditsKey(requests, toReference(requests, object));
-    const edits = old
-      ? readEdits(requests, old, stored, object)
-      : (deleted.get(key) ?? readRetainedEdits(requests, key));
+    const edits = old ? readEdits(requests, old, stored) : (deleted.get(key) ?? readRetainedEdits(requests, key));
     deleted.delete(key);
     const lost =
       requests.call.caller?.hasSudo === true ? undefined : describeLostEdits(object, edits, stored, attached);
@@ -117,26 +115,14 @@ async function removeObjects(
 }
 
 /** Like {@link findStoredEdits}, with the restrictions that the object does not show. */
-function readEdits(
-  requests: NestedRequests,
-  reference: DerivedReference,
-  stored: JsonObject | undefined,
-  object?: DerivedObject,
-): ObjectEdits {
-  const edits = findStoredEdits(reference, stored, object);
+function readEdits(requests: NestedRequests, reference: DerivedReference, stored: JsonObject | undefined): ObjectEdits {
+  const edits = findStoredEdits(reference, stored);
   const { restrictions } = readRetainedEdits(requests, getEditsKey(requests, reference));
   return { ...edits, restrictions: { ...restrictions, ...edits.restrictions } };
 }
 
-/** A reference of an older build has no baseline. Only restrictions can then be told from a change of the definition. */
-export function findStoredEdits(
-  { copyJson }: DerivedReference,
-  stored: JsonObject | undefined,
-  object?: DerivedObject,
-): ObjectEdits {
-  if (stored === undefined) return deletion;
-  if (copyJson !== '') return findEdits(copyJson, stored);
-  return { ...findEdits(object === undefined ? '{}' : formatBaseline(object), stored), otherFields: [] };
+export function findStoredEdits({ copyJson }: DerivedReference, stored: JsonObject | undefined): ObjectEdits {
+  return stored === undefined ? deletion : findEdits(copyJson, stored);
 }
 
 /** Returns the API paths of the objects whose mounts still exist. */

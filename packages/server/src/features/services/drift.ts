@@ -107,9 +107,7 @@ async function findEditedObjects(
     const stored = await requests.read(object.path);
     const old = findOwned(requests, object, owned);
     const fields =
-      stored && old
-        ? listEditedFields(restrictObject(object, findStoredEdits(old, stored, object).restrictions), stored)
-        : [];
+      stored && old ? listEditedFields(restrictObject(object, findStoredEdits(old, stored).restrictions), stored) : [];
     if (stored === undefined) report('is missing');
     else if (old === undefined) report('was created by hand, and must be deleted first');
     else if (fields.length > 0) report(`differs from the definition in ${fields.join(', ')}`);

@@ -3,7 +3,6 @@ import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion, serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
 import { batchField, bodyField, type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { ownerPlacesMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
@@ -82,7 +81,6 @@ async function writeOwnerRecord(
   call: Call,
   { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
 ): Promise<Decision<ServiceFact>> {
-  requireFactVersion(call, serviceOwnerFactVersion, 'an owner record');
   if ('policies' in body)
     throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
   const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');

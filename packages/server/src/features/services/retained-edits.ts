@@ -1,6 +1,5 @@
 // Keeps an administrator's edits of a derived object while the object does not exist or does not show them.
 import { isDeepStrictEqual } from 'node:util';
-import { serviceOwnerFactVersion } from '@lockstep/contract/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { serviceRolePrefix } from '@lockstep/service/names';
 import { noEdits, type ObjectEdits } from '@lockstep/service/object-edits';
@@ -27,8 +26,7 @@ export function readRetainedEdits({ runtime, scope }: NestedRequests, key: strin
 
 /** Replaces the stored edits. Records nothing if they are unchanged. */
 export function storeRetainedEdits(requests: NestedRequests, key: string, edits: ObjectEdits): void {
-  if (requests.call.factVersion < serviceOwnerFactVersion || isDeepStrictEqual(edits, readRetainedEdits(requests, key)))
-    return;
+  if (isDeepStrictEqual(edits, readRetainedEdits(requests, key))) return;
   const editsJson = isDeepStrictEqual(edits, noEdits) ? '' : JSON.stringify(edits);
   requests.record(requests.scope.mounts.service, serviceFacts.encode({ type: 'editsRetained', key, editsJson }));
 }

@@ -1,6 +1,5 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
-import { requireFactVersion, serviceFactVersion } from '@lockstep/contract/fact-version';
 import {
   bodyField,
   booleanField,
@@ -70,7 +69,6 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
       handle: (call, { name: service, dry_run: isDryRun, body, ...definition }) => {
-        requireFactVersion(call, serviceFactVersion, 'a service');
         const unknown = { ...body, name: undefined, dry_run: undefined };
         return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },

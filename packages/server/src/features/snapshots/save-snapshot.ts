@@ -10,12 +10,6 @@ import type { StateView } from '@lockstep/storage/state-view';
 import type { SealController } from '../../apply/seal-controller.ts';
 import { version } from '../../version.ts';
 
-/**
- * First fact version whose builds all read file format 2. Below it, the operator may still revert the upgrade, so a
- * save writes format 1.
- */
-const streamedFormatFactVersion = 6;
-
 export interface SnapshotSaverDependencies {
   readonly state: StateDb;
   readonly sealController: SealController;
@@ -69,8 +63,7 @@ export class SnapshotSaver {
       view = await state.openView('a backup');
       view.signal.throwIfAborted();
       const saved = buildHeader(this.#deps, view);
-      const format = saved.factVersion >= streamedFormatFactVersion ? 2 : 1;
-      const file = encryptSnapshot({ view, saved, format, seal, requireKeys });
+      const file = encryptSnapshot({ view, saved, seal, requireKeys });
       view.signal.addEventListener('abort', () => this.#inFlight--);
       return { ...file, saved, close: async () => await view?.close() };
     } catch (error) {

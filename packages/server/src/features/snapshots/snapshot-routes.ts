@@ -77,7 +77,7 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
     expectedBytes: Number(length ?? 0),
     force,
     verifiedId,
-    measureRewindMs: rewindsTime ? async () => planRewindMs(node.runtime, await node.surveyClocks(signal)) : undefined,
+    measureRewindMs: rewindsTime ? async () => planRewindMs(await node.surveyClocks(signal)) : undefined,
     signal,
   });
   node.log.named('storage').info('restore-committed', { index, snapshot: saved.index, force });

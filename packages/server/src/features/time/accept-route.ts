@@ -1,7 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { Consensus } from '@lockstep/core/port';
 import { clockAcceptPollMs, memberDiagnosticsTimeoutMs, requestDeadlineMs, timeRewindMsMin } from '../../limits.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
@@ -17,8 +16,6 @@ interface AcceptContext extends RewindContext {
   readonly acceptClockStep: ClockStepAcceptor;
 }
 
-const acceptFactVersion = 9;
-
 /** Like a rewind, the route takes no time: it only follows a majority of the voters' clocks. */
 export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<AcceptContext>()({
   operation: 'write',
@@ -28,7 +25,6 @@ export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<Acce
   isPriority: true,
   fields: timeCorrectionFields,
   handle: async (node, { dry_run: isDryRun }, { request }): Promise<Reply> => {
-    requireFactVersion(node.runtime, acceptFactVersion, 'accepting a clock step');
     const survey = await node.surveyClocks(request.signal);
     if (survey.leadMs === undefined)
       throw new LockstepError(
@@ -65,7 +61,6 @@ export function defineClockStepAcceptor(dependencies: {
   const { memberQueries, consensus } = dependencies;
   const query = memberQueries.define(consensus, {
     topic: 'accept-clock-step',
-    since: acceptFactVersion,
     timeoutMs: memberDiagnosticsTimeoutMs,
     handle: ({ untilMs }: { readonly untilMs: number }) => {
       consensus.acceptClockStep(untilMs);

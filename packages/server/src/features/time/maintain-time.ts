@@ -17,7 +17,6 @@ import type { Logger } from '../../telemetry/log.ts';
  */
 export async function maintainClusterTime(runtime: EngineRunner, log: Logger, deadline: number): Promise<number> {
   const now = await runtime.confirmRead(deadline);
-  if (runtime.factVersion < 6) return 0;
   const lastMs = readTimeCheckpoint(runtime.state(internalMountId))?.atMs;
   if (lastMs === undefined || now >= lastMs + timeCheckpointIntervalMs)
     await runtime.recordFacts(

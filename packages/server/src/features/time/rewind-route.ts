@@ -1,6 +1,5 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, refuseNulls } from '@lockstep/contract/fields';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
@@ -33,7 +32,7 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
   fields: timeCorrectionFields,
   handle: async (node, { dry_run: isDryRun }, { request }): Promise<Reply> => {
     const survey = await node.surveyClocks(request.signal);
-    const byMs = isDryRun ? planRewindMs(node.runtime, survey) : await rewindClusterTime(node, survey);
+    const byMs = isDryRun ? planRewindMs(survey) : await rewindClusterTime(node, survey);
     return { data: { ...formatClockSurvey(survey), rewind_seconds: Math.round(byMs / 1000) } };
   },
 });
@@ -41,9 +40,9 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
 /**
  * Returns how far the cluster time must go back, or 0 if it is not ahead of the clocks.
  *
- * @throws {LockstepError} `failed-precondition` without a majority of plausible clocks, or before the upgrade is finished.
+ * @throws {LockstepError} `failed-precondition` without a majority of plausible clocks.
  */
-export function planRewindMs(runtime: Pick<LogWriter, 'factVersion'>, { nowMs, leadMs }: ClockSurvey): number {
+export function planRewindMs({ nowMs, leadMs }: ClockSurvey): number {
   if (leadMs === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -55,13 +54,12 @@ export function planRewindMs(runtime: Pick<LogWriter, 'factVersion'>, { nowMs, l
       'failed-precondition',
       `the voters' clocks show ${new Date(nowMs - leadMs).toISOString()}, which is before this program was built; correct them`,
     );
-  requireFactVersion(runtime, 6, 'setting the time back');
   return leadMs;
 }
 
 /** Sets the cluster time back as {@link planRewindMs} says, and returns the amount. Throws `contended` after a concurrent rewind. */
 export async function rewindClusterTime({ runtime, log }: RewindContext, survey: ClockSurvey): Promise<number> {
-  const byMs = planRewindMs(runtime, survey);
+  const byMs = planRewindMs(survey);
   if (byMs === 0) return 0;
   const { nowMs, rewindsVersion: version } = survey;
   const facts = [toHostFactRecord(runtime, { type: 'timeRewound', byMs })];

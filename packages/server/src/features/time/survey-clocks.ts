@@ -35,7 +35,6 @@ export function defineClockSurvey(
 ): ClockSurveyor {
   const query = memberQueries.define(consensus, {
     topic: 'clock',
-    since: 6,
     timeoutMs: memberDiagnosticsTimeoutMs,
     handle: () => ({ kind: 'clock' as const, wallMs: wallMs() }),
   });

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { encodePem } from '@lockstep/x509/pem';
@@ -128,9 +128,14 @@ async function requestAdmission(address: string, token: JoinToken, claim: Joinin
   if (response.status !== 200) throw toJoinError(address, response);
   const { data } = response.body;
   if (!isObject(data)) throw invalidResponseError(address);
-  const { certificate, ca, members } = data;
+  const { certificate, ca, members, fact_version: factVersion } = data;
   if (typeof certificate !== 'string' || typeof ca !== 'string' || !Array.isArray(members))
     throw invalidResponseError(address);
+  if (typeof factVersion !== 'number' || factVersion < oldestFactVersion)
+    throw new LockstepError(
+      'failed-precondition',
+      `the cluster at ${address} uses a fact version below ${oldestFactVersion}, which this build cannot read: join with the build that its members run, or remove ${claim.name} from its members`,
+    );
   return {
     certificatePem: certificate,
     authorityPem: ca,

@@ -15,6 +15,7 @@ import { decodeJoinToken } from '../../features/cluster/join-token.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
+import { DataDirectory } from '../../disk/data-directory.ts';
 
 export interface ResolveNodeConfigOptions {
   readonly log: Logger;
@@ -33,6 +34,7 @@ export async function resolveNodeConfig(
   configured: StartConfig,
   options: ResolveNodeConfigOptions,
 ): Promise<NodeConfig | 'stopping'> {
+  DataDirectory.requireSupportedFormat(configured.config.dataDirectory);
   const start = dropReplacedIdentity(configured);
   if (start.kind === 'configured') return start.config;
   try {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, onTestFinished, test } from 'vitest';
 import { findForkIndex, readLostEntries } from './read-lost-entries.ts';
+import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 // The survivor's log ended at index 20 in term 2, and was committed up to index 15.
 test.each([
@@ -22,7 +23,10 @@ test.each([
 test('refuses the disk of another cluster that excluded a node with the same id', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-failback-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  writeFileSync(join(directory, 'NODE'), JSON.stringify({ cluster_id: 'a'.repeat(32), node: 1, incarnation: 1 }));
+  writeFileSync(
+    join(directory, 'NODE'),
+    JSON.stringify({ cluster_id: 'a'.repeat(32), node: 1, incarnation: 1, format: oldestFactVersion }),
+  );
   const recoveries = [{ removedNodes: [1], lastIndex: 20, lastTerm: 2, commit: 15 }];
   const options = { directory, clusterId: 'b'.repeat(32), recoveries, uid: undefined, onBatch: async () => {} };
   await expect(readLostEntries(options)).rejects.toThrow(`belongs to cluster ${'a'.repeat(32)}`);

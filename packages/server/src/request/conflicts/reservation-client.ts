@@ -40,7 +40,6 @@ export class ReservationClient {
    */
   async reserve(reservation: KeysReserved): Promise<number | undefined> {
     const { factVersion } = this.#runtime;
-    if (factVersion < 9) return undefined;
     const facts = [
       { mount: internalMountId, factVersion, fact: hostFacts.encode({ type: 'keysReserved', ...reservation }) },
     ];

@@ -3,7 +3,7 @@ import type { SecretRevision } from '@lockstep/contract/engine';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { createGap, type GapReason } from '../../apply/inventory/coverage.ts';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
-import { recentUseUnitsMax, useRepeatWindowMs, usesFactVersion } from '../../apply/inventory/limits.ts';
+import { recentUseUnitsMax, useRepeatWindowMs } from '../../apply/inventory/limits.ts';
 import { countCallerUnits, countUnits, countUseUnits, isNewerRevision } from '../../apply/inventory/records.ts';
 import { requestDeadlineMsMax } from '../../limits.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
@@ -92,7 +92,6 @@ export class UseRecorder {
 
   /** Records that uses of a namespace's tenant are unknown around the cluster time `nowMs`. */
   recordGap(scope: Scope, reason: GapReason, nowMs: number): void {
-    if (this.#runtime.factVersion < usesFactVersion) return;
     const fromMs = nowMs + this.#runtime.time.offsetMs;
     this.queue.addGap({ tenant: getTenantId(scope), gap: createGap(reason, fromMs, fromMs + useRepeatWindowMs) });
   }
@@ -124,7 +123,6 @@ export class UseRecorder {
     const cached = this.#byToken.get(id);
     // An operator can create a token with the value, and so the ID, of a revoked one.
     if (cached?.accessor === accessor && cached.createdMs === createdMs) return cached.recent;
-    if (this.#runtime.factVersion < usesFactVersion) return undefined;
     const recent = this.#identify(token);
     // A webhook has no token, and a new token may never reach this thread.
     if (id === '' || capability === 'login') return recent;

@@ -5,7 +5,7 @@ import { groupMembershipsStorageKey } from '@lockstep/auth/identity/keys';
 import { type ResolvedLoginEntity, toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
 import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin, readPendingLoginIds } from '@lockstep/auth/identity/mfa/records';
-import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
+import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -14,31 +14,22 @@ import type { ReadableState } from '@lockstep/contract/state';
 export type MethodCompletion = Pick<DeferredChanges, 'methodFacts' | 'methodReads'>;
 
 /**
- * Returns the changes to store in a pending login. Before fact version 6 it can store none, and they are dropped.
+ * Returns the changes to store in a pending login.
  *
  * @param identities - The state of the identity mount.
- * @throws {LockstepError} `failed-precondition` if that would drop a change of groups, which decides the token's access.
  */
 export function deferLoginChanges(
-  { factVersion }: Pick<Call, 'factVersion'>,
   identities: ReadableState,
   login: { readonly grant: LoginGrant; readonly entity: ResolvedLoginEntity; readonly completion: MethodCompletion },
-): DeferredChanges | undefined {
+): DeferredChanges {
   const { grant, entity, completion } = login;
-  if (factVersion >= 6)
-    return {
-      aliasName: grant.alias?.name ?? '',
-      aliasMetadata: toMetadataPairs(grant.alias?.metadata ?? {}),
-      groups: grant.groups,
-      membershipsVersion: identities.version(groupMembershipsStorageKey(entity.entityId)),
-      ...completion,
-    };
-  if (changesGroups(entity))
-    throw new LockstepError(
-      'failed-precondition',
-      "this login changes the user's groups; send its passcode in the X-Vault-MFA header, or run `lockstep upgrade finish`",
-    );
-  return undefined;
+  return {
+    aliasName: grant.alias?.name ?? '',
+    aliasMetadata: toMetadataPairs(grant.alias?.metadata ?? {}),
+    groups: grant.groups,
+    membershipsVersion: identities.version(groupMembershipsStorageKey(entity.entityId)),
+    ...completion,
+  };
 }
 
 /**

@@ -105,7 +105,7 @@ function suspend(runtime: StateReader, login: AcceptedLogin, constraints: readon
   const { call, grant, entity } = login;
   const { mount, path, address } = login.origin;
   const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
-  const deferred = deferLoginChanges(call, runtime.state(getCallScope(call).mounts.identity), login);
+  const deferred = deferLoginChanges(runtime.state(getCallScope(call).mounts.identity), login);
   const identity = { mount, alias: grant.alias, entityId: '' };
   const links = grant.provenance ? appendIdentityLinks(grant.provenance, identity, getLogTimeMs(call)) : [];
   const { fact, auth } = suspendLogin(

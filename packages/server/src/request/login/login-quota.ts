@@ -4,7 +4,6 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { loginQuotaFactVersion } from '@lockstep/engine-system/limits';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
@@ -23,7 +22,6 @@ export function chargeLoginQuota(
   authMount: MountView,
   token: { readonly id: string; readonly loginRole: string },
 ): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } | undefined {
-  if (factVersion < loginQuotaFactVersion) return undefined;
   const system = ignoreConflicts(runtime.state(clusterMounts.system), 'a quota applies to logins that start after it');
   const quotas = readQuotas(system).filter(
     ({ kind, path }) => kind === 'lease-count' && path === namespace.path + authMount.path,

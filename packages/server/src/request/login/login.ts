@@ -15,7 +15,7 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { appendIdentityLinks, deriveLoginPathPrincipal } from '@lockstep/auth/token/links';
-import { createLink, provenanceFactVersion } from '@lockstep/contract/provenance';
+import { createLink } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
@@ -86,9 +86,7 @@ function decideLogin(
   accepted: LoginRequest,
   subjectFacts: readonly IdentityFact[],
 ): LoginFacts {
-  const { request, call, validation } = accepted;
-  const canStoreLinks = call.factVersion >= provenanceFactVersion;
-  const grant = canStoreLinks ? accepted.grant : { ...accepted.grant, role: '', provenance: undefined };
+  const { request, call, validation, grant } = accepted;
   const changes =
     validation === undefined ? beginLogin(runtime, accepted) : continueLogin(runtime, accepted, validation);
   const { origin, entity, identity } = changes;
@@ -100,7 +98,7 @@ function decideLogin(
   if (hasRevokedSvid(runtime, origin.mount, grant))
     throw new LoginFailedError('denied', 'permission denied', 'the service has moved since the SVID was minted');
   const constraints = listLoginConstraints(runtime, call, changes);
-  const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints, factVersion) };
+  const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
   const token = issueLoginToken({ tokens, runtime: runtime.tokens, ...origin, ...subject, login: grant, now, random });
   rejectIdempotentBatchLogin(request, token);

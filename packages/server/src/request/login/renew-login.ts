@@ -7,7 +7,6 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner, LogWriter } from '../runtime-interfaces.ts';
 import { findIssuingEngine } from '../resolve-mount.ts';
@@ -28,8 +27,6 @@ export async function renewLoginToken(
       'failed-precondition',
       'the auth method that issued this token was disabled or does not support renewal',
     );
-  if (mount.engine.kind === 'spiffe' && token.links.length === 0 && call.factVersion >= provenanceFactVersion)
-    throw new LockstepError('failed-precondition', 'this token predates the upgrade and names no host; log in again');
   const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal, call.from), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),

@@ -14,7 +14,7 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { withLinks } from '@lockstep/auth/token/links';
 import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
-import { appendLinks, linksPerCredentialMax, provenanceFactVersion } from '@lockstep/contract/provenance';
+import { appendLinks, linksPerCredentialMax } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
@@ -65,12 +65,11 @@ export function buildWrappingToken(
   const id = deriveTokenId(readSalt(runtime.state(clusterMounts.token)), token);
   const accessor = deriveAccessor(token);
   const record = buildRecord({ id, accessor, path, namespace, ttlSeconds, createdMs: now });
-  const hasLinks = !isPublic && factVersion >= provenanceFactVersion;
   const issued = tokenFacts.encode({
     type: 'tokenIssued',
-    ...(hasLinks
-      ? withLinks(record, inheritLinks(runtime, admitted, reply, links), now + runtime.time.offsetMs)
-      : record),
+    ...(isPublic
+      ? record
+      : withLinks(record, inheritLinks(runtime, admitted, reply, links), now + runtime.time.offsetMs)),
     ...(isPublic ? getPublicWrappingFields(admitted.scope, path) : {}),
   });
   const marked = tokenFacts.encode({ type: 'tokenDependentAdded', id, namespace });

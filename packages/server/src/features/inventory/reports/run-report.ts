@@ -1,7 +1,6 @@
 import type { Evidence, Report } from '@lockstep/contract/access-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
@@ -12,13 +11,7 @@ import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../../background/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
-import {
-  gapsPerReportMax,
-  newObjectAgeMsMax,
-  reportLengthMax,
-  unusedPeriodMsDefault,
-  upgradedPeriodMsMin,
-} from './limits.ts';
+import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault } from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 
@@ -43,7 +36,6 @@ interface ReportJob {
  * work budget applies to each of its steps, and the request's deadline to their sum.
  */
 export function runReport(dependencies: ReportDependencies, call: Call, job: ReportJob): Promise<Report> {
-  requireFactVersion(call, 7, 'an access report');
   return dependencies.runtime.withoutTracking(() => buildInTurn(dependencies, call, job));
 }
 
@@ -60,8 +52,7 @@ async function buildInTurn(
   const earliestMs = since === undefined && path === 'sys/access/unused' ? flush.nowMs - unusedPeriodMsDefault : 0;
   const startMs = since ? Math.max(0, flush.nowMs - since * 1_000) : Math.max(record.startMs, earliestMs);
   const newAfterMs = since ? startMs : Math.max(startMs, flush.nowMs - newObjectAgeMsMax);
-  const periodStartMs = since ? startMs : Math.max(getDefaultStartMs(record, flush.nowMs), earliestMs);
-  const evidence = formatEvidence(record, periodStartMs, flush.nowMs);
+  const evidence = formatEvidence(record, startMs, flush.nowMs);
   const visibility = new Visibility(runtime, call, path);
   const { restriction } = visibility;
   const notes = new Set(restriction === undefined ? [] : [restriction]);
@@ -83,11 +74,6 @@ async function buildInTurn(
   const body = await queue.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
   requireBoundedLength(body);
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
-}
-
-/** The record of an upgraded cluster starts with a gap. Until it is long enough, it lacks some of the existing clients. */
-function getDefaultStartMs({ startMs, gaps }: UseEvidence, nowMs: number): number {
-  return gaps[0]?.fromMs === 0 ? Math.min(startMs, nowMs - upgradedPeriodMsMin) : startMs;
 }
 
 function requireBoundedLength(body: JsonObject): void {

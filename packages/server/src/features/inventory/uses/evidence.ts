@@ -12,7 +12,7 @@ type Runtime = Pick<StateReader, 'state' | 'time' | 'rollback' | 'restoredMs'>;
 
 /** The period that the record of uses covers. Times are in milliseconds since the Unix epoch. */
 export interface UseEvidence {
-  /** The start of the record or of its retention, whichever is later. Before an upgrade is finished, the current time. */
+  /** The start of the record or of its retention, whichever is later. */
   readonly startMs: number;
   /** The periods in which uses may be missing, in the order of their start. They may overlap. */
   readonly gaps: readonly Gap[];

@@ -1,5 +1,5 @@
 import type { Consensus } from '@lockstep/core/port';
-import { useFlushTimeoutMs, usesFactVersion } from '../../../apply/inventory/limits.ts';
+import { useFlushTimeoutMs } from '../../../apply/inventory/limits.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import type { MemberQueries } from '../../../background/member-queries.ts';
@@ -20,12 +20,11 @@ export function defineMemberFlush(
 ): FlushMembers {
   const query = memberQueries.define(consensus, {
     topic: 'flush-uses',
-    since: usesFactVersion,
     timeoutMs: useFlushTimeoutMs,
     handle: async () => ({ kind: 'flushed' as const, unsaved: await writer.flush(useFlushTimeoutMs) }),
   });
   return coalesce(async () => {
-    const targets = runtime.factVersion < usesFactVersion ? [] : consensus.status().members;
+    const targets = consensus.status().members;
     const members = (await query(targets, () => ({}), undefined)).map((outcome) => ({
       node: outcome.node.node,
       name: outcome.node.name,

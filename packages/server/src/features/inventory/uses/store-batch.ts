@@ -3,12 +3,7 @@ import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeTransaction } from '../../../apply/transaction.ts';
 import { toUsesFactRecord } from '../../../apply/inventory/engine.ts';
 import type { StoredUse, UseLimits } from '../../../apply/inventory/facts.generated.ts';
-import {
-  useFlushTimeoutMs,
-  useRepeatWindowMs,
-  useResolutionMs,
-  usesFactVersion,
-} from '../../../apply/inventory/limits.ts';
+import { useFlushTimeoutMs, useRepeatWindowMs, useResolutionMs } from '../../../apply/inventory/limits.ts';
 import { isNewerRevision, placeUse } from '../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { getCallerTenant, type QueuedUse } from '../../../request/inventory/use-queue.ts';
@@ -26,8 +21,6 @@ export async function storeUseBatch(
   limits: UseLimits,
 ): Promise<{ readonly written: number; readonly refused: readonly QueuedUse[] }> {
   const { factVersion, restoredIndex } = runtime;
-  // A restore has brought back a state that has no record.
-  if (factVersion < usesFactVersion) return { written: 0, refused: [] };
   const { due = [], refused = [] } = Object.groupBy(batch, (item) => classify(runtime, item, limits));
   if (due.length === 0) return { written: 0, refused };
   const groups = [...Map.groupBy(due, ({ caller }) => caller.id).values()];

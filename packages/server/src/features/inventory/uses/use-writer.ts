@@ -13,7 +13,6 @@ import {
   useFlushTimeoutMs,
   useLimits,
   useProgressIntervalMs,
-  usesFactVersion,
 } from '../../../apply/inventory/limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import type { UnsavedGap, UseQueue } from '../../../request/inventory/use-queue.ts';
@@ -119,12 +118,11 @@ export class UseWriter {
 
   #isFlushDue(): boolean {
     if (performance.now() - this.#lastFlushAtMs >= useFlushIntervalMs) return true;
-    if (this.#hasFailed || this.#options.runtime.factVersion < usesFactVersion) return false;
+    if (this.#hasFailed) return false;
     return this.#loss !== undefined || this.#queue.units >= useBatchUnitsMax || this.#isCoverageOutdated();
   }
 
   async #runFlush(): Promise<readonly UnsavedGap[]> {
-    const { runtime } = this.#options;
     this.#lastFlushAtMs = performance.now();
     const startMs = await this.#confirmLogTime();
     await this.#collect();
@@ -133,10 +131,6 @@ export class UseWriter {
     this.#hasFailed = false;
     const written = this.#written;
     const backlog = await this.#storeQueuedUses(startMs);
-    if (runtime.factVersion < usesFactVersion) {
-      this.#queue.removeGaps(this.#queue.listGaps());
-      return [];
-    }
     const flushedMs = backlog.reduce((oldestMs, { gap }) => Math.min(oldestMs, gap.fromMs), startMs);
     await this.#reportCoverage(flushedMs, this.#written > written);
     return backlog.map((gap) => this.#toClusterTime(gap));

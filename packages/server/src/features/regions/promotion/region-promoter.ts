@@ -64,7 +64,7 @@ export class RegionPromoter {
       },
       hearsLeader: () => this.#hearsLeader(),
     });
-    const common = { since: 6, timeoutMs: promotionQueryTimeoutMs };
+    const common = { timeoutMs: promotionQueryTimeoutMs };
     this.#queryReport = memberQueries.define(consensus, {
       ...common,
       topic: 'promotion-report',
@@ -80,7 +80,6 @@ export class RegionPromoter {
       },
     });
     this.#queryCampaign = memberQueries.define(consensus, {
-      since: 6,
       timeoutMs: 2 * promotionQueryTimeoutMs,
       topic: 'promotion-campaign',
       handle: ({ by }: { readonly by: string }) => this.#campaign(by),

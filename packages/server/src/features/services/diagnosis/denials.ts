@@ -1,5 +1,4 @@
 // Collects a service's denials from the memory of all members.
-import { serviceFactVersion } from '@lockstep/contract/fact-version';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Call } from '@lockstep/contract/engine';
 import type { ServiceCheckStep, ServiceDenial } from '@lockstep/contract/service-reports';
@@ -33,7 +32,6 @@ export function defineDenialQuery(
 ): (call: Call, service: string) => Promise<MemberDenials> {
   const query = memberQueries.define(consensus, {
     topic: 'service-denials',
-    since: serviceFactVersion,
     timeoutMs: memberDiagnosticsTimeoutMs,
     handle: (request: { readonly namespace: NamespaceId; readonly service: string; readonly nowMs: number }) => ({
       kind: 'denials' as const,

@@ -7,9 +7,6 @@ export const restoreFileBytesMax: number = 1024 * 1024 * MiB;
 /** Size of a restored database as a multiple of its file's size. LevelDB adds index blocks and a write-ahead log. */
 export const restoredDatabaseSizeRatio = 1.1;
 
-/** Copies of a snapshot that a node of commit 827e6a6b writes in a restore: encrypted, decrypted, and as a database. */
-export const restoreCopiesOfOlderBuild = 3;
-
 /** Bytes of a restore file between syncs. One sync of a whole file would delay the log's syncs for seconds. */
 export const restoreSyncIntervalBytes: number = 16 * MiB;
 

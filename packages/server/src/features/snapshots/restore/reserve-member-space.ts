@@ -1,15 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
 import type { NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { formatMebibytes } from '../../../disk/disk-errors.ts';
-import { restoreCopiesOfOlderBuild, restoreSpaceTimeoutMs } from './limits.ts';
+import { restoreSpaceTimeoutMs } from './limits.ts';
 import { formatRestoreResource, spaceGranted } from './restore-resource.ts';
-
-/** First fact version whose builds answer requests for space. */
-const spaceRequestFactVersion = 6;
 
 export interface MemberSpaceOptions {
   readonly status: Pick<NodeStatusWithMetrics, 'id' | 'membership' | 'members' | 'reports'>;
@@ -27,10 +22,10 @@ export async function reserveMemberSpace(
   options: MemberSpaceOptions,
   file: { readonly id: string; readonly bytes: number },
 ): Promise<void> {
-  const { members, reports } = options.status;
+  const { members } = options.status;
   const refusals = await Promise.all(
     listReachablePeers(options).map(async (node) => {
-      const answer = (await requestSpace(options, node, file)) ?? judgeReport(reports.get(node), file.bytes);
+      const answer = (await requestSpace(options, node, file)) ?? spaceGranted;
       const name = members.find((member) => member.node === node)?.name ?? node;
       return answer === spaceGranted ? [] : [`node ${name}: ${answer}`];
     }),
@@ -64,12 +59,4 @@ function requestSpace(
     stopTimer();
     cancel();
   });
-}
-
-/** Judges a member that gave no response. An older build cannot reserve space, so its last report decides. */
-function judgeReport(report: MemberStatusReport | undefined, fileBytes: number): string {
-  if (report === undefined || report.build.supportedVersion >= spaceRequestFactVersion) return spaceGranted;
-  const neededBytes = restoreCopiesOfOlderBuild * fileBytes + report.stopBytes;
-  if (report.freeBytes >= neededBytes) return spaceGranted;
-  return `the restore needs ${formatMebibytes(neededBytes)} of disk space, and the node has ${formatMebibytes(report.freeBytes)} free; free space on its volume, or enlarge the volume`;
 }

@@ -4,7 +4,7 @@
  * - `file`: download a restore file.
  * - `receipt`: store the file. The peer downloads it, then responds with one byte.
  * - `space`: reserve disk space for a file of `bytes`, or release the space if `bytes` is 0. The peer responds with
- *   `spaceGranted` or the reason for its refusal. Nodes of commit 827e6a6b do not respond.
+ *   `spaceGranted` or the reason for its refusal.
  */
 export type RestoreResource =
   | { readonly kind: 'file' | 'receipt'; readonly id: string }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { newestFactVersion, oldestFactVersion, oldestSupportedBuild } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
@@ -419,7 +419,7 @@ function validateHeader(saved: SavedSnapshot, to: { readonly clusterId: string; 
   if (saved.factVersion < oldestFactVersion)
     throw new LockstepError(
       'failed-precondition',
-      `the file uses fact version ${saved.factVersion}, but this build needs at least ${oldestFactVersion}: restore it on a cluster of build ${oldestSupportedBuild}, run lockstep upgrade finish there, and save a new snapshot`,
+      `the file uses fact version ${saved.factVersion}, but this build needs at least ${oldestFactVersion}: restore it with the build that saved it`,
     );
   if (!to.force && saved.clusterId !== to.clusterId)
     throw new LockstepError(

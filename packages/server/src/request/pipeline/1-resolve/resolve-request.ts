@@ -72,8 +72,7 @@ function expectSameMount(
   path: string,
 ): TransactionExpectation {
   const state = getRoutingState(runtime, mounts);
-  if (readMountTable(state).byPath.has(path))
-    return { ...expectMountUnchanged({ state, factVersion: runtime.factVersion }, path), mount: mounts.system };
+  if (readMountTable(state).byPath.has(path)) return { ...expectMountUnchanged({ state }, path), mount: mounts.system };
   return { kind: 'unchanged', mount: mounts.system, key: mountsKey, version: state.version(mountsKey) };
 }
 

@@ -8,7 +8,6 @@ import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identit
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
-import { provenanceFactVersion } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -64,7 +63,6 @@ export class RequestCaller implements Caller {
   }
 
   get provenance(): readonly Link[] {
-    if (this.#runtime.factVersion < provenanceFactVersion) return [];
     const tokens = ignoreConflicts(this.#runtime.state(clusterMounts.token), "a token's links never change");
     return readTokenLinks(tokens, this.#principal.token);
   }
