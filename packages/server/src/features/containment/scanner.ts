@@ -129,7 +129,7 @@ export class ContainmentScanner {
   async #checkSuspensions(): Promise<void> {
     const { runtime, signal } = this.#options;
     await runtime.jobFailures.attempt('the check for suspended services', () =>
-      this.#suspensions.check({ now: TimeMs(runtime.estimateNowMs(0)), signal }, this.#restoredIndex),
+      this.#suspensions.check({ now: TimeMs(Math.floor(runtime.estimateNowMs(0))), signal }, this.#restoredIndex),
     );
   }
 
