@@ -28,7 +28,7 @@ export interface MetadataRequest extends SettingsRequest {
  * Updates a secret's settings, creating the secret if needed. Omitted fields are unchanged, and custom metadata is
  * replaced as a whole.
  */
-export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
+export function writeSecretMetadata(_call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given ?? {}));
