@@ -27,7 +27,7 @@ import {
   migrationWritePauseSecondsDefault,
   migrationWritePauseSecondsMax,
 } from './limits.ts';
-import { buildRevertFacts, buildSwitchFacts, startStateTracking } from './mount-state.ts';
+import { buildRevertFacts, buildSwitchFacts } from './mount-state.ts';
 import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
@@ -118,7 +118,7 @@ function configureRoute(runtime: Runtime): Route<ForwardingFact> {
       };
       await requireVault(vault, call.signal);
       return {
-        facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call), ...startStateTracking(call)],
+        facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call)],
         reply: {},
       };
     },
@@ -155,7 +155,7 @@ function mountRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
         return {
           facts: [
             { type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs },
-            ...buildRevertFacts(runtime, call, mount, fields.revert),
+            ...buildRevertFacts(runtime, mount, fields.revert),
           ],
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
