@@ -19,7 +19,7 @@ import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Scope } from '../../request/scope.ts';
-import type { NestedRequests } from './nested-requests.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 import { getEditsKey, readRetainedEdits, retainEdits, storeRetainedEdits } from './retained-edits.ts';
 
 /** Builds the error for an object that cannot be written. `rule` starts with "needs". */

@@ -19,7 +19,7 @@ import { findNameViolation } from './certificate-names.ts';
 import { findOwned, findStoredEdits } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { findHostGroup, listHostedServices, tryExpandHostGroup } from './host-groups.ts';
-import { NestedRequests } from './nested-requests.ts';
+import { NestedRequests } from '../../request/nested-requests.ts';
 import { listOwnerViolations } from './ownership.ts';
 import type { StoredService } from './read-services.ts';
 

@@ -6,7 +6,7 @@ import type { Need } from '@lockstep/service/needs';
 import { getNamedRolePath } from '@lockstep/service/pki-role';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
-import type { NestedRequests } from './nested-requests.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 
 /** Returns the part of a namespace's environment that `listNeeds` uses. */
 export function createMountFinder(

@@ -23,7 +23,7 @@ import { type HostGroup, type ServiceFact, serviceFacts } from '../../apply/serv
 import { readHostGroup, readServiceRecord } from '../../apply/services/records.ts';
 import { deleteObjects, describeLostEdits, findOwned, findStoredEdits, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
-import type { NestedRequests } from './nested-requests.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 
 /**
  * Creates or repairs the objects of a group to which a host is invited. The group then outlasts its services.

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import type { Runtime } from '../../request/runtime.ts';
 import type { GroupRequests } from '../hosts/group-requests.ts';
 import { ensureHostGroup, findHostGroup, getHostLoginSettings, releaseHostGroup } from './host-groups.ts';
-import { NestedRequests } from './nested-requests.ts';
+import { NestedRequests } from '../../request/nested-requests.ts';
 
 /** Gives the routes under `sys/hosts` access to a host group. */
 export function openHostGroup(runtime: Runtime, call: Call, group: string): GroupRequests {

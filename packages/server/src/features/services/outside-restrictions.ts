@@ -10,7 +10,7 @@ import { getLoginMount } from '@lockstep/service/places';
 import { ServiceError } from '@lockstep/service/service-error';
 import { listIdentityPolicies, readIdentity } from '../../request/authenticate.ts';
 import { findStoredEdits } from './derived-objects.ts';
-import type { NestedRequests } from './nested-requests.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 import type { StoredService } from './read-services.ts';
 import { getEditsKey, readRetainedEdits, storeRetainedEdits } from './retained-edits.ts';
 import { findServiceAlias } from './service-entity.ts';

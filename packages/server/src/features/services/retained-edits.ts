@@ -6,7 +6,7 @@ import { serviceRolePrefix } from '@lockstep/service/names';
 import { noEdits, type ObjectEdits } from '@lockstep/service/object-edits';
 import { type DerivedReference, serviceFacts } from '../../apply/services/facts.generated.ts';
 import { retainedEditsPrefix } from '../../apply/services/records.ts';
-import type { NestedRequests } from './nested-requests.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 
 /** Identifies an object and its successors. A service's login role has the same key in every auth mount. */
 export function getEditsKey({ runtime, scope }: NestedRequests, { mount, path }: DerivedReference): string {

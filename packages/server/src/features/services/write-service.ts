@@ -22,7 +22,7 @@ import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { createMountFinder, loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
-import { NestedRequests } from './nested-requests.ts';
+import { NestedRequests } from '../../request/nested-requests.ts';
 import { discardSpiffeRoleEdits, findAttachedAcl } from './outside-restrictions.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';

@@ -21,7 +21,7 @@ import type { Loss } from './evaluate-use.ts';
 import { overlayBytesMax } from './limits.ts';
 import { simulateServiceChange } from './services.ts';
 import { type Change, type Simulation, simulateChange, throwUnevaluated } from './simulate-change.ts';
-import { StateOverlay } from './state-overlay.ts';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
 import { listRolePolicies } from './subjects.ts';
 
 export interface Effect extends Loss {

@@ -10,7 +10,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
-import type { StateOverlay } from './state-overlay.ts';
+import type { StateOverlay } from '@lockstep/contract/state-overlay';
 import { resolveGroupAccess } from './subjects.ts';
 
 export interface Change {

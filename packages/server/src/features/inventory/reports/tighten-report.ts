@@ -19,7 +19,7 @@ import { companionsSizeMax, pathsPerNarrowedRuleMax } from './limits.ts';
 import { sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
 import { cacheAccess, type Use } from './recorded-uses.ts';
-import { StateOverlay } from './state-overlay.ts';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
 import { findDerivationSource } from './services.ts';
 
 /** Proposes the smallest form of a policy that allows its recorded uses, and gives nobody new access. */

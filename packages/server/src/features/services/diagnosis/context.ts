@@ -10,7 +10,7 @@ import type { Runtime } from '../../../request/runtime.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { createMountFinder } from '../environment.ts';
-import { NestedRequests } from '../nested-requests.ts';
+import { NestedRequests } from '../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
 

@@ -1,6 +1,5 @@
-import type { MountId } from '@lockstep/contract/ids';
-import type { KeyRange, ReadableState, WritableState } from '@lockstep/contract/state';
-import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import type { MountId } from './ids.ts';
+import type { KeyRange, ReadableState, WritableState } from './state.ts';
 
 interface Write {
   readonly step: number;
@@ -13,10 +12,10 @@ export class StateOverlay {
   hits = 0;
   /** The size of all written keys and values. */
   bytes = 0;
-  readonly #base: Pick<StateReader, 'state'>;
+  readonly #base: { readonly state: (mount: MountId) => ReadableState };
   readonly #writes = new Map<MountId, Map<string, Write[]>>();
 
-  constructor(base: Pick<StateReader, 'state'>) {
+  constructor(base: { readonly state: (mount: MountId) => ReadableState }) {
     this.#base = base;
   }
 

@@ -9,11 +9,11 @@ import { expectBelow, ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mountsKey } from '@lockstep/engine-system/keys';
-import { buildEventFacts } from '../../apply/event-facts.ts';
-import type { Runtime } from '../../request/runtime.ts';
-import type { ResolvedMount } from '../../request/resolution.ts';
-import { resolveMount } from '../../request/resolve-mount.ts';
-import { getCallScope, type Scope } from '../../request/scope.ts';
+import { buildEventFacts } from '../apply/event-facts.ts';
+import type { Runtime } from './runtime.ts';
+import type { ResolvedMount } from './resolution.ts';
+import { resolveMount } from './resolve-mount.ts';
+import { getCallScope, type Scope } from './scope.ts';
 
 interface Change {
   readonly operation: Operation;
