@@ -62,6 +62,16 @@ const keyParsers = [
   /^packages\/server\/src\/node\/listener-certificate\.ts$/,
 ];
 
+/** The pipeline, the entry points that start it, and the dispatchers of node routes. */
+const handlerCallers =
+  /\/src\/(request\/(pipeline\/|nested-requests)|listeners\/|node\/(node\.ts|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
+
+/** Files that call an engine for the server or another mount, and so without a client. */
+const internalCallers =
+  /\/(nested-requests|cluster-view|delegation-client|main-thread-methods|timer-runner|revoke-credential|external-signer|containment\/revocations|inventory\/credentials)\.ts$/;
+
+const isServerSource = (path: string): boolean => path.startsWith('packages/server/') && !isTestFile(path);
+
 function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegExp): readonly RuleViolation[] {
   return [...file[text].matchAll(pattern)].map((match) => {
     return { line: getLineNumber(file[text], match.index), what: match[0].trim().split('\n')[0] ?? '' };
@@ -103,6 +113,20 @@ export const tidyRules: readonly TidyRule[] = [
       /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*|(from |import\()'openpgp'.*/g,
     where: (path) =>
       path.startsWith('packages/') && !isTestFile(path) && !keyParsers.some((parser) => parser.test(path)),
+  }),
+  createSearchRule({
+    name: 'handler-call',
+    because: "a direct call loses the client's context: use request/nested-requests.ts",
+    in: 'code',
+    pattern: /\.handle\b.*|\/handle-request\.ts'|\.createCall\(.*/g,
+    where: (path) => isServerSource(path) && !handlerCallers.test(path) && !path.endsWith('/request/runtime.ts'),
+  }),
+  createSearchRule({
+    name: 'internal-call',
+    because: 'an internal call has no client: use createNestedCall within a request',
+    in: 'bare',
+    pattern: /\.createInternalCall\b.*/g,
+    where: (path) => isServerSource(path) && !internalCallers.test(path),
   }),
   createSearchRule({
     name: 'yaml-parsing',

@@ -106,6 +106,8 @@ describe('rule detection', () => {
     ['key-parsing', source, 'const certificate = new X509Certificate(pem);'],
     ['key-parsing', 'packages/agent/src/a.ts', 'createPrivateKey(pem);'],
     ['key-parsing', 'packages/cli/src/a.ts', 'createPrivateKey(pem);'],
+    ['handler-call', 'packages/server/src/features/a.ts', 'await route.handle(call, values);'],
+    ['internal-call', 'packages/server/src/features/a.ts', 'runtime.createInternalCall(view, now, signal);'],
     ['yaml-parsing', source, "import { isMap, parseDocument } from 'yaml';"],
     ['message-text', source, "if (error.message.includes('sealed')) retry();"],
     ['message-text', source, 'const isSealed = /sealed/.test(error.message);'],

@@ -280,6 +280,7 @@ export interface RequestNetworkOrigin {
   readonly bearerToken?: Secret | undefined;
   /** The decoded `user:password` of an `Authorization: Basic` header (RFC 7617). */
   readonly basicCredentials?: Secret | undefined;
+  readonly transport?: 'http' | 'grpc';
   /** The request's id in the audit log and the response. */
   readonly requestId?: string;
   /** The time in a valid HTTP `If-Modified-Since` header, in milliseconds since the Unix epoch. */
@@ -342,6 +343,8 @@ export interface Call {
    * request's deadline, so each wait also needs a timeout.
    */
   readonly signal: AbortSignal;
+  /** When the request or job times out, in milliseconds on the `performance.now()` clock. */
+  readonly deadline: number;
   /** Opens connections to the addresses that the mount's namespace may use. */
   readonly network: OutboundNetwork;
   /** Makes an outbound HTTP request through `network`. Rejects with `unavailable` if there is no response. */

@@ -87,7 +87,8 @@ function isPlainRead({ facts = [], login, lease, effect, builtIn, isUntracked }:
  * const stats = ignoreConflicts(call.state, 'the count appears only in a warning').get('stats');
  */
 export function ignoreConflicts<S extends Pick<ReadableState, 'get'>>(state: S, _reason: string): S | ReadableState {
-  return state instanceof TrackedState ? state.source : state;
+  if (state instanceof TrackedState) return state.source;
+  return isDerived(state) ? state.derive(ignoreConflicts(state.base, _reason)) : state;
 }
 
 /**
@@ -97,6 +98,7 @@ export function ignoreConflicts<S extends Pick<ReadableState, 'get'>>(state: S, 
  * @param _reason - Why the decision stays correct if an existing value changes before the commit.
  */
 export function ignoreUpdates(state: ReadableState, _reason: string): ReadableState {
+  if (isDerived(state)) return state.derive(ignoreUpdates(state.base, _reason));
   if (!(state instanceof TrackedState)) return state;
   const version = (key: string): number => {
     const current = state.source.version(key);
@@ -111,6 +113,18 @@ export function ignoreUpdates(state: ReadableState, _reason: string): ReadableSt
     rewoundMs: state.rewoundMs,
     keys: state.keys,
   };
+}
+
+interface DerivedState extends ReadableState {
+  readonly base: ReadableState;
+  readonly derive: (base: ReadableState) => ReadableState;
+}
+
+const isDerived = (state: object): state is DerivedState => 'derive' in state;
+
+/** Returns the view `derive(base)`, on which {@link ignoreConflicts} and {@link ignoreUpdates} work as on `base`. */
+export function deriveState(base: ReadableState, derive: DerivedState['derive']): DerivedState {
+  return { ...derive(base), base, derive };
 }
 
 /**

@@ -408,6 +408,7 @@ class EngineRunner {
       body: undefined,
       lease,
       signal: this.#options.signal?.() ?? AbortSignal.timeout(defaultDeadlineMs),
+      deadline: performance.now() + defaultDeadlineMs,
       fetch:
         fetch ??
         (() =>

@@ -13,7 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
-import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
 import type { OpenSnapshot } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Keyring, createKeyring, generateSymmetricKey } from '@lockstep/seal/keyring';
@@ -894,4 +895,35 @@ describe('a replica', () => {
     expect(read()).toEqual(['later', 'new']);
     await replica.close();
   });
+});
+
+it('has the contents that an overlay of the same writes shows at each step', async () => {
+  const [before, after] = [await open(createDirectory()), await open(createDirectory())];
+  // UTF-8 and UTF-16 order the last two characters differently.
+  const name = fc.string({ unit: fc.constantFrom('a', '\uffee', '\u{1f511}'), minLength: 1, maxLength: 2 });
+  const writes = fc.array(fc.tuple(name, fc.option(fc.string())));
+  const start = fc.oneof(fc.constant(''), name);
+  const ranges = fc.record({ prefix: start, from: start, limit: fc.constantFrom(0, 1, 3, keysPerRangeQueryMax) });
+  const write = (state: Pick<WritableState, 'put' | 'delete'>, batch: readonly [string, string | null][]): void => {
+    for (const [key, value] of batch)
+      if (value === null) state.delete(key);
+      else state.put(key, Buffer.from(value));
+  };
+  const property = fc.asyncProperty(fc.array(writes, { maxLength: 3 }), ranges, async (steps, range) => {
+    const observe = async (state: ReadableState): Promise<unknown> => [
+      await state.keys(range),
+      steps.flat().map(([key]) => [text(state.get(key)), state.version(key) > 0, state.rewoundMs(key)]),
+    ];
+    const overlay = new StateOverlay({ state: (mount: MountId) => before.mountState(mount) });
+    for (const [step, batch] of steps.entries()) write(overlay.write(kv, step), batch);
+    try {
+      for (const [step, batch] of steps.entries()) {
+        apply(after, (writer) => write(writer.mount(kv), batch));
+        expect(await observe(overlay.read(kv, step))).toEqual(await observe(getKvState(after)));
+      }
+    } finally {
+      for (const state of [before, after]) apply(state, (writer) => write(writer.mount(kv), steps.flat()));
+    }
+  });
+  await fc.assert(property);
 });

@@ -5,11 +5,12 @@ import type { Runtime } from '@lockstep/server/request/runtime';
 import { resolveKvPath } from '@lockstep/server/request/kv-path';
 import { rootScope } from '@lockstep/server/request/scope';
 import { rootCertificates } from 'node:tls';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
+import { resolveMount } from '@lockstep/server/request/resolve-mount';
 
 let node: TestNode;
 let root: Session;
@@ -55,7 +56,11 @@ async function writeForWarnings(session: Session, path: string, fields: { [name:
 }
 
 async function listGrants(): Promise<readonly Grant[]> {
-  const call = { now: TimeMs(Date.now()), signal: new AbortController().signal };
+  const call = runtime.createInternalCall(
+    resolveMount(runtime, rootScope, 'read', 'sys/mounts')!.view,
+    TimeMs(Date.now()),
+    new AbortController().signal,
+  );
   const grants: Grant[] = [];
   for await (const grant of iterateGrants(runtime, rootScope, call)) grants.push(grant);
   return grants;
@@ -106,4 +111,27 @@ test.each([
   ]),
 ])('resolves the path %s', (path, apiPath, shortPath) => {
   expect(resolveKvPath(runtime, rootScope, path)).toMatchObject({ apiPath, shortPath });
+});
+
+test.each([
+  ['sys/access/unused', undefined],
+  ['sys/access/impact', { changes: [{ operation: 'write', path: 'identity/entity/name/a', fields: {} }] }],
+])("gives the client's context, but not its sudo, to the handlers that %s runs", async (path, body) => {
+  const spy = vi.spyOn(runtime, 'createCall');
+  onTestFinished(() => spy.mockRestore());
+  const response = await node.call(body === undefined ? 'GET' : 'POST', path, { body });
+  expect(response.status, response.text).toBe(200);
+  const calls = spy.mock.calls.map(([options]) => options);
+  const signal = calls.find(({ presentedToken }) => presentedToken !== undefined)?.signal;
+  const [outer, ...nested] = calls
+    .filter((call) => call.signal === signal)
+    .map(({ caller, from, deadline }) => ({
+      accessor: caller?.accessor,
+      links: caller?.provenance,
+      hasSudo: caller?.hasSudo,
+      address: from?.address,
+      deadline,
+    }));
+  expect(nested).not.toEqual([]);
+  for (const call of nested) expect(call).toEqual({ ...outer, hasSudo: false });
 });

@@ -124,6 +124,8 @@ test('lists what was read and changed until each item is dealt with, and then al
     remaining: 0,
   });
   expect(await canConnect(account)).toBe(false);
+  const findAudited = (path: string): string => node.audited.split('\n').findLast((line) => line.includes(path)) ?? '';
+  expect(findAudited('rotate-role/pair')).toContain(JSON.parse(findAudited('containment/rotate')).request.id);
   await putSecret('read');
   await root.ask('secret/metadata/deleted', 'DELETE');
   await root.ask('transit/keys/app/rotate', {});

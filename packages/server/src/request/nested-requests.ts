@@ -1,12 +1,13 @@
-import type { Call, EncodedDecision, Expectation, Operation } from '@lockstep/contract/engine';
+// The only way to call a route's handler from another handler. The client's identity, links, address, signal and deadline
+// carry over. With the server's authority no policy applies, so the feature must authorize what it reveals or changes.
+import type { Call, EncodedDecision, Expectation, Operation, EngineRoute } from '@lockstep/contract/engine';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readCounter } from '@lockstep/contract/counter';
-import { expectBelow, ignoreConflicts } from '@lockstep/contract/read-set';
-import type { ReadableState, WritableState } from '@lockstep/contract/state';
+import { expectBelow } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { buildEventFacts } from '../apply/event-facts.ts';
@@ -14,6 +15,107 @@ import type { Runtime } from './runtime.ts';
 import type { ResolvedMount } from './resolution.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { getCallScope, type Scope } from './scope.ts';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import { handleRequest } from './pipeline/handle-request.ts';
+import type { EngineRunner } from './runtime-interfaces.ts';
+
+/** A route of a mount, with the parameters from its path. */
+interface NestedTarget {
+  readonly mount: ResolvedMount;
+  readonly route: EngineRoute;
+  readonly parameters: { readonly [name: string]: string };
+}
+
+type NestedRequest = NestedTarget & { readonly data?: JsonObject; readonly overlay?: StateOverlay };
+
+/** The call of a client's request, or a background job, which has no client and may only read. */
+export type Requester = Call | { readonly job: Pick<Call, 'now' | 'signal'> };
+
+/** Finds the route that serves an API path of a namespace. */
+export function findTarget(
+  runtime: EngineRunner,
+  scope: Scope,
+  operation: Operation,
+  path: string,
+): NestedTarget | undefined {
+  const mount = resolveMount(runtime, scope, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  return mount === undefined || found?.kind !== 'found' ? undefined : { mount, ...found.match };
+}
+
+/** Sends a request through the pipeline with the client's token. It has its own ACL check, audit lines and transaction. */
+export function sendAsClient(
+  runtime: Runtime,
+  client: Call,
+  request: Pick<ApiRequest, 'operation' | 'namespace' | 'path' | 'data' | 'deadlineMs'>,
+): Promise<ApiResponse> {
+  return handleRequest(runtime, {
+    ...request,
+    ...describeOrigin(client),
+    token: client.presentedToken,
+    transport: client.from?.transport ?? 'http',
+    idempotencyKey: undefined,
+    wrapTtl: undefined,
+    deadlineMs: Math.min(request.deadlineMs ?? Infinity, client.deadline - performance.now()),
+    signal: client.signal,
+  });
+}
+
+/** Runs a read or list route without an ACL check. Returns undefined if the object does not exist. */
+export async function readAsServer(
+  runtime: EngineRunner,
+  requester: Requester,
+  request: NestedRequest,
+): Promise<JsonObject | undefined> {
+  try {
+    const { reply } = await runHandler(runtime, requester, request);
+    return typeof reply === 'function' ? undefined : reply.data;
+  } catch (error) {
+    if (error instanceof LockstepError && error.code === 'not-found') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Runs a write or delete route without an ACL check, and applies its facts to a step of the overlay. Commits nothing. The
+ * route must neither issue a lease or token, nor change an external system.
+ */
+export async function previewAsServer(
+  runtime: EngineRunner,
+  client: Call,
+  request: NestedRequest & { readonly overlay: StateOverlay; readonly step?: number },
+): Promise<EncodedDecision> {
+  const decision = await runHandler(runtime, client, request);
+  const { view, engine } = request.mount;
+  const state = request.overlay.write(view.id, request.step);
+  const at = { index: LogIndex(0), timeMs: client.now, factVersion: client.factVersion };
+  await mapYielding(decision.facts ?? [], (fact) => engine.apply(state, fact, at));
+  return decision;
+}
+
+async function runHandler(
+  runtime: EngineRunner,
+  requester: Requester,
+  { mount: { view }, route, parameters, data = {}, overlay }: NestedRequest,
+): Promise<EncodedDecision> {
+  const call =
+    'job' in requester
+      ? runtime.createInternalCall(view, requester.job.now, requester.job.signal)
+      : runtime.createNestedCall(requester, view);
+  const { values } = parseFields(route.fields, data, parameters);
+  return await route.handle({ ...call, state: overlay?.read(view.id) ?? call.state }, values as never);
+}
+
+/** Returns the audited origin of a nested request. Its `x-correlation-id` is the ID of the client's request. */
+function describeOrigin({ from, random }: Call): Pick<ApiRequest, 'remoteAddress' | 'requestId' | 'headerValues'> {
+  return {
+    remoteAddress: from?.address ?? '',
+    requestId: generateUuid(random),
+    headerValues: (name) => (name === 'x-correlation-id' && from?.requestId !== undefined ? [from.requestId] : []),
+  };
+}
 
 interface Change {
   readonly operation: Operation;
@@ -24,10 +126,8 @@ interface Change {
 }
 
 /**
- * Runs the handlers of other routes as part of one request, and collects their facts for that request's transaction.
- *
- * No policy applies, so the caller must authorize each change. The handlers see the request's caller, and its decision
- * depends on every key that they read. A handler reads the keys that earlier ones have written, but does not list them.
+ * Runs routes with the server's authority, and collects their facts for the transaction of the client's request. Each
+ * handler sees the writes of the earlier ones, and the transaction depends on every key that they read.
  */
 export class NestedRequests {
   readonly runtime: Runtime;
@@ -37,11 +137,12 @@ export class NestedRequests {
   readonly warnings: string[] = [];
   readonly #facts: ParentFact[] = [];
   readonly #changes: Change[] = [];
-  readonly #written = new Map<MountId, Map<string, Uint8Array | undefined>>();
+  readonly #overlay: StateOverlay;
 
   constructor(runtime: Runtime, call: Call) {
     this.runtime = runtime;
     this.call = call;
+    this.#overlay = new StateOverlay(runtime);
     this.scope = getCallScope(call);
     // The paths must still lead to the same mounts at the commit.
     runtime.state(this.scope.mounts.system).version(mountsKey);
@@ -54,12 +155,8 @@ export class NestedRequests {
 
   /** Returns the data at an API path, or undefined if the object or its mount does not exist. */
   async read(path: string): Promise<JsonObject | undefined> {
-    try {
-      return (await this.#run('read', path, {})).reply;
-    } catch (error) {
-      if (error instanceof LockstepError && error.code === 'not-found') return undefined;
-      throw error;
-    }
+    const target = findTarget(this.runtime, this.scope, 'read', path);
+    return target && (await readAsServer(this.runtime, this.call, { ...target, overlay: this.#overlay }));
   }
 
   /** Returns the reply's data. The route must neither issue a lease or token, nor change an external system. */
@@ -78,19 +175,17 @@ export class NestedRequests {
 
   /**
    * Audits the changes, and returns the facts for `Decision.parentFacts`. Call it once, when nothing can refuse the request
-   * any more. The lines precede the commit, so that no recorded fact lacks one. Their `x-correlation-id` is the request's ID.
+   * any more. The lines precede the commit, so that no recorded fact lacks one.
    */
   async finish(): Promise<readonly ParentFact[]> {
-    const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {}, from, random } = this.call;
+    const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {} } = this.call;
     const audit = async ({ mount, reply, ...request }: Change): Promise<void> => {
       const lines = this.runtime.audit.begin({
         ...request,
         scope: this.scope,
         token: undefined,
-        remoteAddress: from?.address ?? '',
         transport: 'autopilot',
-        requestId: generateUuid(random),
-        headerValues: (name) => (name === 'x-correlation-id' && from?.requestId !== undefined ? [from.requestId] : []),
+        ...describeOrigin(this.call),
       });
       await lines.request({ caller: { accessor, displayName, policies, entityId }, mount });
       await lines.response({ data: reply });
@@ -100,39 +195,18 @@ export class NestedRequests {
   }
 
   async #change(operation: Operation, path: string, data: JsonObject): Promise<JsonObject> {
-    const { mount, decision, reply } = await this.#run(operation, path, data);
+    const target = findTarget(this.runtime, this.scope, operation, path);
+    if (target === undefined) throw new LockstepError('not-found', `no mount serves the path "${path}"`);
+    const decision = await previewAsServer(this.runtime, this.call, { ...target, data, overlay: this.#overlay });
     const { facts = [], expects = [], events, effect, lease, login, builtIn, refusal } = decision;
     assert((effect ?? lease ?? login ?? builtIn ?? refusal) === undefined, 'a nested request must only record facts');
-    const { view, engine } = mount;
-    const { now: timeMs, factVersion } = this.call;
-    for (const expect of expects) this.#track(view.id, expect);
-    const state = this.#getWritableState(view.id);
-    for (const fact of facts) {
-      this.record(view.id, fact);
-      engine.apply(state, fact, { index: LogIndex(0), timeMs, factVersion });
-    }
-    this.#facts.push(...buildEventFacts(view, events, factVersion));
+    assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
+    const [{ mount }, reply] = [target, decision.reply.data ?? {}];
+    for (const expect of expects) this.#track(mount.view.id, expect);
+    for (const fact of facts) this.record(mount.view.id, fact);
+    this.#facts.push(...buildEventFacts(mount.view, events, this.call.factVersion));
     this.#changes.push({ operation, path, data, mount, reply });
     return reply;
-  }
-
-  async #run(
-    operation: Operation,
-    path: string,
-    data: JsonObject,
-  ): Promise<{ readonly mount: ResolvedMount; readonly decision: EncodedDecision; readonly reply: JsonObject }> {
-    const mount = resolveMount(this.runtime, this.scope, operation, path);
-    const found = mount?.routes.find(operation, mount.relativePath);
-    if (mount === undefined || found?.kind !== 'found')
-      throw new LockstepError('not-found', `no mount serves the path "${path}"`);
-    const { route, parameters } = found.match;
-    const { now, signal, from, caller } = this.call;
-    const call = this.runtime.createInternalCall(mount.view, now, signal, from);
-    const state = this.#getReadableState(mount.view.id);
-    const { values } = parseFields(route.fields, data, parameters);
-    const decision = await route.handle({ ...call, state, caller }, values as never);
-    assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
-    return { mount, decision, reply: decision.reply.data ?? {} };
   }
 
   /** Adds a stated expectation to the read set, from which the transaction takes its own. */
@@ -142,35 +216,5 @@ export class NestedRequests {
     // Each earlier change of this mount may have raised the counter. Near the limit, the counter must not rise at all.
     const limit = expect.limit - this.#changes.filter((change) => change.mount.view.id === mount).length;
     expectBelow(stored, key, Math.min(expect.limit, Math.max(limit, readCounter(stored.get(key)) + 1)));
-  }
-
-  #getReadableState(mount: MountId): ReadableState {
-    const [state, written] = [this.runtime.state(mount), this.#written.get(mount)];
-    if (written === undefined) return state;
-    const version = (key: string): number => {
-      const stored = state.version(key);
-      if (!written.has(key)) return stored;
-      return written.get(key) === undefined ? 0 : stored + 1;
-    };
-    return {
-      get: (key) => (version(key) === 0 ? undefined : (written.get(key) ?? state.get(key))),
-      version,
-      rewoundMs: (key) => (written.has(key) ? 0 : state.rewoundMs(key)),
-      keys: state.keys,
-    };
-  }
-
-  #getWritableState(mount: MountId): WritableState {
-    const state = ignoreConflicts(this.runtime.state(mount), 'the facts are applied again at the commit');
-    const written = this.#written.get(mount) ?? new Map<string, Uint8Array | undefined>();
-    this.#written.set(mount, written);
-    return {
-      get: (key) => (written.has(key) ? written.get(key) : state.get(key)),
-      rewoundMs: (key) => (written.has(key) ? 0 : state.rewoundMs(key)),
-      put: (key, value) => void written.set(key, value),
-      delete: (key) => void written.set(key, undefined),
-      wake: () => undefined,
-      setCondition: () => undefined,
-    };
   }
 }

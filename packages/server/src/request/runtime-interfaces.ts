@@ -96,8 +96,10 @@ export interface Authorizer extends TokenVerifier, MountRouter {
   readonly audit: RequestAuditor;
 }
 
-/** Calls engines on the server's own behalf, and records their decisions. */
+/** Calls engines outside the pipeline, and records their decisions. */
 export interface EngineRunner extends LogWriter, MountRouter {
+  /** Creates the context for an engine call within a client's request, with its caller, origin, signal and deadline. */
+  readonly createNestedCall: (client: Call, view: MountView) => Call;
   /** Creates the context for an engine call that the server makes on its own behalf, such as a lease revocation. */
   readonly createInternalCall: (view: MountView, now: TimeMs, signal: AbortSignal, from?: RequestNetworkOrigin) => Call;
 }

@@ -56,6 +56,7 @@ import { withCarriedBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { RequestTime } from '@lockstep/contract/clock-step';
 import type { OffloadTask } from '../offload/run-offloaded-function.ts';
 import { JobFailureLog } from '../telemetry/job-failures.ts';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
 
 export interface RuntimeOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
@@ -326,6 +327,7 @@ export class Runtime implements Authorizer, EngineRunner {
       body: options.body,
       lease: undefined,
       signal,
+      deadline: options.deadline,
       network,
       fetch,
       environment,
@@ -356,6 +358,14 @@ export class Runtime implements Authorizer, EngineRunner {
         reject(new LockstepError('deadline-exceeded', 'a CPU-intensive task missed the deadline; nothing was changed'));
       },
     );
+  }
+
+  createNestedCall(client: Call, view: MountView): Call {
+    const { now, from, signal, deadline } = client;
+    const caller = client.caller && toNestedCaller(client.caller, view.namespace === client.namespace.id);
+    const unauthenticatedAddress = caller === undefined ? from?.address : undefined;
+    const origin = { caller, presentedToken: undefined, from, unauthenticatedAddress };
+    return this.createCall({ ...origin, mount: { view }, now, signal, deadline });
   }
 
   createInternalCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: RequestNetworkOrigin): Call {
@@ -408,6 +418,16 @@ export class Runtime implements Authorizer, EngineRunner {
       ...retry,
     };
   }
+}
+
+/** `sudo` applies only to the path that the client requested, and its identity only to that path's namespace. */
+function toNestedCaller(caller: Caller, isSameNamespace: boolean): Caller {
+  const foreign = { isFromOtherNamespace: true, identity: emptyIdentity, hasAccessUnder: () => false };
+  const overrides: Partial<Caller> = { hasSudo: false, ...(isSameNamespace ? {} : foreign) };
+  // A copy would run the caller's getters, which add keys to the read set.
+  return new Proxy(caller, {
+    get: (_, name) => Reflect.get(Object.hasOwn(overrides, name) ? overrides : caller, name),
+  });
 }
 
 type ApiErrorBody = NonNullable<(ApiResponse & { readonly kind: 'error' })['body']>;

@@ -310,7 +310,7 @@ class ItemFinder {
     const { runtime, call, tally } = this.#search;
     const { containment, scope: home } = tally;
     const grants = await mapYielding(listLogins(runtime, home, containment), ({ mount, path = '' }) =>
-      findGrant(runtime, home, call, mount.path + path),
+      findGrant(runtime, home, { job: call }, mount.path + path),
     );
     const own = [containment, ...grants].map((one) => ({
       namespace: home.id,

@@ -12,15 +12,14 @@ import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { RotateResponse } from '@lockstep/contract/containment-reports';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { generateUuid } from '@lockstep/contract/uuid';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
-import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
 import { evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
 import { getStore, listItems } from './store.ts';
+import { sendAsClient } from '../../request/nested-requests.ts';
 
 /** Dismisses items by ID or path. A path that is in several lists is ambiguous. */
 export async function dismissItems(
@@ -75,7 +74,7 @@ export async function dismissItems(
 /** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */
 export async function rotateAccounts(runtime: Runtime, call: Call, containment: Containment): Promise<RotateResponse> {
   requireScan(runtime, containment);
-  const endMs = performance.now() + rotationDurationMsMax;
+  const endMs = Math.min(performance.now() + rotationDurationMsMax, call.deadline);
   const accounts = await listOpenItems(runtime, call, containment, 'static-account');
   const rotated: string[] = [];
   const failed: { readonly path: string; readonly error: string }[] = [];
@@ -95,19 +94,12 @@ async function rotateAccount(runtime: Runtime, call: Call, item: ContainmentItem
   if (mount === undefined) return 'the mount was disabled; change the credential in the system that accepts it';
   // One rotation finishes a pending one, and each of the role's two accounts needs another.
   for (let rotation = 0; rotation < 3; rotation++) {
-    const response = await handleRequest(runtime, {
+    const response = await sendAsClient(runtime, call, {
       operation: 'write',
       namespace: call.namespace.path + formatItem(runtime, call, item).namespace,
       path: `${mount.path}rotate-role/${item.name}`,
       data: {},
-      token: call.presentedToken,
-      remoteAddress: call.from?.address ?? '',
-      transport: 'http',
-      requestId: generateUuid(call.random),
-      idempotencyKey: undefined,
-      wrapTtl: undefined,
       deadlineMs: rotationDurationMsMax,
-      signal: call.signal,
     });
     if (response.kind === 'error') return response.messages.join('; ');
     if (!isItemOpen(runtime, item, call.now)) return undefined;

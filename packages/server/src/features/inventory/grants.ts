@@ -1,14 +1,15 @@
 // Lists the objects of auth mounts that give policies to tokens. The list is derived from the routes, so a new auth method
 // only has to declare `grantsPolicies` on its fields.
 import type { Call, Engine, EngineRoute, MountView } from '@lockstep/contract/engine';
-import { assert, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
+import { assert } from '@lockstep/contract/errors';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { listPolicyNames } from '@lockstep/contract/policy-name';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { listMountedEngines, resolveMount } from '../../request/resolve-mount.ts';
 import type { Scope } from '../../request/scope.ts';
+import { findTarget, readAsServer, type Requester } from '../../request/nested-requests.ts';
+import type { ResolvedMount } from '../../request/resolution.ts';
 
 /** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. */
 export interface Grant {
@@ -29,23 +30,20 @@ export interface Grant {
   readonly data: JsonObject;
 }
 
-type GrantCall = Pick<Call, 'now' | 'signal'>;
-
 /** Number of names per list request. */
 const namesPerPage = 500;
 
 /** Yields the grants of all auth mounts of one namespace. Lets the event loop run every few milliseconds. */
-export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: GrantCall): AsyncGenerator<Grant> {
+export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: Call): AsyncGenerator<Grant> {
   const pacer = { yieldedAtMs: performance.now() };
   for (const { path, engine } of listMountedEngines(runtime, scope)) {
     const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
     if (mount?.engine !== engine) continue;
-    const internal = runtime.createInternalCall(mount.view, call.now, call.signal);
     for (const source of listGrantSources(engine))
-      for await (const name of iterateNames(internal, source.list)) {
+      for await (const name of iterateNames(runtime, call, mount, source.list)) {
         await yieldIfTimeSliceElapsed(pacer);
         call.signal.throwIfAborted();
-        const grant = await readGrant(internal, source, name);
+        const grant = await readGrant(runtime, call, { ...source, mount }, name);
         if (grant !== undefined) yield grant;
       }
   }
@@ -55,16 +53,13 @@ export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: 
 export async function findGrant(
   runtime: EngineRunner,
   scope: Scope,
-  call: GrantCall,
+  requester: Requester,
   path: string,
 ): Promise<Grant | undefined> {
-  const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
-  const found = mount?.routes.find('read', mount.relativePath);
-  if (mount === undefined || found?.kind !== 'found') return undefined;
-  const source = listGrantSources(mount.engine).find(({ read }) => read === found.match.route);
-  if (source === undefined) return undefined;
-  const name = found.match.parameters[source.parameter] ?? '';
-  return await readGrant(runtime.createInternalCall(mount.view, call.now, call.signal), source, name);
+  const target = path.startsWith('auth/') ? findTarget(runtime, scope, 'read', path) : undefined;
+  const source = target && listGrantSources(target.mount.engine).find(({ read }) => read === target.route);
+  if (target === undefined || source === undefined) return undefined;
+  return await readGrant(runtime, requester, { ...source, ...target }, target.parameters[source.parameter] ?? '');
 }
 
 /** The routes of one kind of grant. */
@@ -104,27 +99,37 @@ export function listGrantSources({ kind: engineKind, routes }: Engine): readonly
 }
 
 /** Yields the names of a list route, page by page. */
-export async function* iterateNames(call: Call, list: EngineRoute | undefined): AsyncGenerator<string> {
+export async function* iterateNames(
+  runtime: EngineRunner,
+  call: Call,
+  mount: ResolvedMount,
+  list: EngineRoute | undefined,
+): AsyncGenerator<string> {
   if (list === undefined) return yield '';
   let names: readonly string[] = [];
   do {
-    names = toStrings((await readData(call, list, { after: names.at(-1) ?? '', limit: namesPerPage }))?.['keys']);
+    const data: JsonObject = { after: names.at(-1) ?? '', limit: namesPerPage };
+    names = toStrings((await readAsServer(runtime, call, { mount, route: list, parameters: {}, data }))?.['keys']);
     yield* names;
   } while ('after' in list.fields && names.length === namesPerPage);
 }
 
-async function readGrant(call: Call, source: GrantSource, name: string): Promise<Grant | undefined> {
-  const { kind, list, read, parameter, policyFields } = source;
-  const data = await readData(call, read, { [parameter]: name });
+async function readGrant(
+  runtime: EngineRunner,
+  requester: Requester,
+  { mount, kind, list, read, parameter, policyFields }: GrantSource & { readonly mount: ResolvedMount },
+  name: string,
+): Promise<Grant | undefined> {
+  const data = await readAsServer(runtime, requester, { mount, route: read, parameters: { [parameter]: name } });
   if (data === undefined) return undefined;
   const named = policyFields.flatMap((field) => listPolicyNames(data[field]));
   const templates = named.filter((policy) => policy.includes('{{'));
   return {
     // GitHub's default user stands for every user.
     kind: list?.path === 'map/users' && name.toLowerCase() === 'default' ? 'group' : kind,
-    mount: call.mount,
+    mount: mount.view,
     name,
-    path: call.mount.path + (list === undefined ? read.path : `${list.path}/${name}`),
+    path: mount.view.path + (list === undefined ? read.path : `${list.path}/${name}`),
     policies: [...new Set(named.filter((policy) => !policy.includes('{{')))].sort(),
     policyGlobs: [
       ...templates.map((template) => template.replaceAll(/\{\{[^}]*\}\}/g, '*')),
@@ -134,17 +139,6 @@ async function readGrant(call: Call, source: GrantSource, name: string): Promise
       data['token_no_default_policy'] === false && !toStrings(data['disallowed_policies']).includes('default'),
     data,
   };
-}
-
-/** Runs a read or list route. Returns undefined if it finds nothing. */
-export async function readData(call: Call, route: EngineRoute, input: JsonObject): Promise<JsonObject | undefined> {
-  try {
-    const { reply } = await route.handle(call, parseFields(route.fields, input).values as never);
-    return typeof reply === 'function' ? undefined : reply.data;
-  } catch (error) {
-    if (error instanceof LockstepError && error.code === 'not-found') return undefined;
-    throw error;
-  }
 }
 
 function toStrings(value: Json | undefined): readonly string[] {

@@ -2,17 +2,18 @@ import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { calculateTtl } from '@lockstep/contract/ttl';
-import { requireExpiryOutsideStep, requireTtlOutsideStep, type RequestTime } from '@lockstep/contract/clock-step';
+import { requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findIssuingEngine } from '../../request/resolve-mount.ts';
 import { requireLease } from './read-routes.ts';
-import { findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
+import { findTokenByLeaseId } from './token-leases.ts';
 import { getCallScope, getRoutingState } from '../../request/scope.ts';
+import type { Call } from '@lockstep/contract/engine';
 
 interface Renewal {
-  readonly call: LeaseCall & RequestTime;
+  readonly call: Call;
   readonly id: string;
   readonly incrementSeconds: number;
 }
@@ -41,7 +42,7 @@ export async function renewLease(runtime: EngineRunner, options: Renewal): Promi
     expiresMs: lease.expiresMs,
     incrementSeconds,
   };
-  const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal), renewal);
+  const decision = await mount.engine.renew(runtime.createNestedCall(call, mount.view), renewal);
   const { lease: grant } = decision;
   if (grant === undefined) throw new Error(`${mount.engine.kind} renews a lease without granting it`);
   const ttl = calculateTtl(mount.view, {

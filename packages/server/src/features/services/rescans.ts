@@ -6,7 +6,6 @@ import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call } from '@lockstep/contract/engine';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type OwnerRecord, ownerRecordCodec, type ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { ownerByGroupPrefix, ownerPrefix, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
@@ -15,6 +14,8 @@ import { isWithinOwnerRecord } from '../../request/owner-records.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { isSuspended } from '../../request/service-links.ts';
 import { getScanState } from '../inventory/credentials.ts';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
+import type { MountId } from '@lockstep/contract/ids';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -59,23 +60,24 @@ export async function buildOwnerRescans(
 ): Promise<readonly ParentFact[]> {
   const [tokens, state] = [getScanState(runtime, clusterMounts.token), getScanState(runtime, call.mount.id)];
   if (tokens.get(hasBlocksKey) === undefined) return [];
-  const changes = new Map<string, Uint8Array | undefined>([
-    [ownerPrefix + name, record && ownerRecordCodec.encode(record)],
-  ]);
-  if (record !== undefined) changes.set(ownerByGroupPrefix + record.groupId, Buffer.from(name));
-  const changed: ReadableState = { ...state, get: (key) => (changes.has(key) ? changes : state).get(key) };
-  const isCovered = (records: ReadableState, { definitionJson, loginMount }: ServiceRecord): boolean =>
-    isWithinOwnerRecord(
-      { state: (mount) => (mount === call.mount.id ? records : getScanState(runtime, mount)) },
-      getCallScope(call),
-      { definition: JSON.parse(definitionJson), loginMount },
-    );
+  const overlay = new StateOverlay({ state: (mount: MountId) => getScanState(runtime, mount) });
+  const [before, after] = [0, 1];
+  const changed = overlay.write(call.mount.id, after);
+  if (record === undefined) changed.delete(ownerPrefix + name);
+  else {
+    changed.put(ownerPrefix + name, ownerRecordCodec.encode(record));
+    changed.put(ownerByGroupPrefix + record.groupId, Buffer.from(name));
+  }
+  const isCovered = (step: number, { definitionJson, loginMount }: ServiceRecord): boolean => {
+    const place = { definition: JSON.parse(definitionJson), loginMount };
+    return isWithinOwnerRecord({ state: (mount) => overlay.read(mount, step) }, getCallScope(call), place);
+  };
   const links: Link[] = [];
   for await (const key of scanKeys(state, servicePrefix)) {
     const service = readServiceRecord(state, key.slice(servicePrefix.length));
-    if (service === undefined || !isBlocked(tokens, () => service.placeLinks) || isCovered(changed, service)) continue;
+    if (service === undefined || !isBlocked(tokens, () => service.placeLinks) || isCovered(after, service)) continue;
     // After a deletion, `buildRescans` may find no record, although this one covered the place during the last scan.
-    if (record === undefined || isCovered(state, service)) links.push(...service.placeLinks);
+    if (record === undefined || isCovered(before, service)) links.push(...service.placeLinks);
   }
   return buildFacts(runtime, call, links, { isListed: false });
 }

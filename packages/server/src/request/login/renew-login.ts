@@ -30,7 +30,7 @@ export async function renewLoginToken(
     );
   if (mount.engine.kind === 'spiffe' && token.links.length === 0 && call.factVersion >= provenanceFactVersion)
     throw new LockstepError('failed-precondition', 'this token predates the upgrade and names no host; log in again');
-  const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal, call.from), {
+  const decision = await mount.engine.renew(runtime.createNestedCall(call, mount.view), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),
     expiresMs: token.expiresMs,

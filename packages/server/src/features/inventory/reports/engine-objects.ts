@@ -1,10 +1,9 @@
 // Relates the requests that consume a secret, role or key to that object. Reading an object's settings does not consume it.
 import type { ResolvedMount } from '../../../request/resolution.ts';
 import type { JsonObject } from '@lockstep/contract/json';
-import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { readData } from '../grants.ts';
 import type { ReportContext } from './context.ts';
+import { findTarget, readAsServer } from '../../../request/nested-requests.ts';
 
 interface ObjectType {
   /** The start of the path at which an object is written and deleted. Its name follows. */
@@ -64,11 +63,8 @@ export async function readSettings(
   scope: Scope,
   path: string,
 ): Promise<JsonObject | undefined> {
-  const mount = resolveMount(runtime, scope, 'read', path);
-  const found = mount?.routes.find('read', mount.relativePath);
-  if (mount === undefined || found?.kind !== 'found') return undefined;
-  const { route, parameters } = found.match;
-  return await readData(runtime.createInternalCall(mount.view, call.now, call.signal), route, parameters);
+  const target = findTarget(runtime, scope, 'read', path);
+  return target && (await readAsServer(runtime, call, target));
 }
 
 /** Reports whether a mount serves ACME clients. They have no token, so their requests are not recorded. */

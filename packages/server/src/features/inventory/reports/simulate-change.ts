@@ -1,17 +1,16 @@
 // Runs the handlers of policies, entities, groups and aliases over an overlay. These handlers use nothing but the state.
 import { findEntityByName, findGroupByName, readAlias, readGroup } from '@lockstep/auth/identity/read-identity';
 import { LockstepError } from '@lockstep/contract/errors';
-import { listField, mapField, parseFields } from '@lockstep/contract/fields';
-import { LogIndex } from '@lockstep/contract/ids';
+import { listField, mapField } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
 import type { StateOverlay } from '@lockstep/contract/state-overlay';
 import { resolveGroupAccess } from './subjects.ts';
+import { findTarget, previewAsServer } from '../../../request/nested-requests.ts';
 
 export interface Change {
   readonly index: number;
@@ -55,24 +54,13 @@ const aliasMap = mapField({ description: 'Names by auth mount', default: {} });
 async function runHandler(context: ReportContext, { overlay }: Simulation, change: Change): Promise<void> {
   const { runtime, call, visibility } = context;
   const { index, operation, scope, path, fields } = change;
-  const mount = resolveMount(runtime, scope, operation, path);
-  const found = mount?.routes.find(operation, mount.relativePath);
-  if (mount === undefined || found?.kind !== 'found' || !visibility.showsChange(scope, path, operation))
-    return throwUnevaluated('permission denied');
-  const { route, parameters } = found.match;
-  const { values } = parseFields(route.fields, fields, parameters);
-  const state = overlay.write(mount.view.id, index);
-  const internal = {
-    ...runtime.createInternalCall(mount.view, call.now, call.signal),
-    state: overlay.read(mount.view.id),
-  };
-  const { facts = [], reply } = await withWorkBudget(() => route.handle(internal, values as never));
-  for (const fact of facts) {
-    await context.pace();
-    mount.engine.apply(state, fact, { index: LogIndex(0), timeMs: call.now, factVersion: call.factVersion });
-  }
+  const target = findTarget(runtime, scope, operation, path);
+  if (target === undefined || !visibility.showsChange(scope, path, operation)) throwUnevaluated('permission denied');
+  const request = { ...target, data: fields, overlay, step: index };
+  const { reply } = await withWorkBudget(() => previewAsServer(runtime, call, request));
+  await context.pace();
   const ownerId = typeof reply === 'function' ? undefined : reply.data?.['canonical_id'];
-  const group = typeof ownerId === 'string' ? readGroup(state, ownerId) : undefined;
+  const group = typeof ownerId === 'string' ? readGroup(overlay.read(target.mount.view.id), ownerId) : undefined;
   const current = { ...context.current, state: overlay.read.bind(overlay) };
   const rules = (group && resolveGroupAccess({ ...context, current }, scope, group, scope)?.acl.rules()) ?? [];
   if (rules.some(({ capabilities }) => capabilities.size === 0))

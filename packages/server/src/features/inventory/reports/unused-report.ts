@@ -137,10 +137,7 @@ async function* iterateEngineRoles(context: ReportContext, scope: Scope): AsyncG
       const list = mount?.routes.find('list', folder);
       if (mount === undefined || list?.kind !== 'found') continue;
       const isUncertain = await hasAcmeClients(context, scope, mount);
-      for await (const name of iterateNames(
-        runtime.createInternalCall(mount.view, call.now, call.signal),
-        list.match.route,
-      )) {
+      for await (const name of iterateNames(runtime, call, mount, list.match.route)) {
         await context.pace();
         const path = mounted.path + folder + name;
         if (visibility.showsPath(scope, path)) yield { path, isUncertain, describe: () => ({ name }) };
@@ -152,7 +149,7 @@ async function* iterateRoleSecretIds(context: ReportContext, scope: Scope): Asyn
   const { runtime, call, visibility } = context;
   for (const { mount, name, path, data } of visibility.showsAll(scope) ? (await readRoles(context, scope)).all : []) {
     if (!('bind_secret_id' in data)) continue;
-    const internal = runtime.createInternalCall(mount, call.now, call.signal);
+    const internal = runtime.createNestedCall(call, mount);
     for await (const { accessor, createdMs } of iterateSecretIds(internal, name)) {
       await context.pace();
       yield { path, key: `${path}/${accessor}`, describe: () => ({ name: accessor, createdMs }) };

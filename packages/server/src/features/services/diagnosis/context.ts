@@ -34,7 +34,7 @@ export function createServiceContext(runtime: Runtime, call: Call, name: string)
   return { runtime, call, scope, service, needs, readRole: (path) => new NestedRequests(runtime, call).read(path) };
 }
 
-/** Returns an internal call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
+/** Returns a nested call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
 export function openMount(
   { runtime, call, scope }: ServiceContext,
   path: string,
@@ -42,7 +42,7 @@ export function openMount(
 ): Call | undefined {
   const mount = findMountByPath(runtime.state(scope.mounts.system), path);
   if (mount?.view.path !== path || kinds?.includes(mount.kind) === false) return undefined;
-  return runtime.createInternalCall(mount.view, call.now, call.signal);
+  return runtime.createNestedCall(call, mount.view);
 }
 
 /** Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed. */

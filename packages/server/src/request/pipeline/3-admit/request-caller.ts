@@ -83,6 +83,7 @@ export class RequestCaller implements Caller {
 /** The connection and headers of a request. */
 export class NetworkOrigin implements RequestNetworkOrigin {
   readonly address: string;
+  readonly transport: ApiRequest['transport'];
   readonly requestId: string;
   readonly sentPath: string | undefined;
   /** A login inherits the certificate's links only if it read it. Otherwise the certificate may be a proxy's. */
@@ -93,6 +94,7 @@ export class NetworkOrigin implements RequestNetworkOrigin {
 
   constructor(request: ApiRequest) {
     this.address = request.remoteAddress;
+    this.transport = request.transport;
     this.requestId = request.requestId;
     this.sentPath = request.sentPath;
     this.#request = request;
