@@ -37,7 +37,7 @@ export function applyContainmentFact(state: WritableState, fact: ContainmentFact
   if (after !== undefined) count(state, after, 1);
 }
 
-/** Never narrows a containment, so a restore or a failback can repeat the fact. */
+/** Starts or extends a containment. It never narrows one, so a restore or a failback can safely repeat the fact. */
 function start(state: WritableState, before: Containment | undefined, fact: Containment, at: FactApplyContext): void {
   const isNewer = fact.blockedMs > (before?.blockedMs ?? 0);
   if (!isNewer && before?.release !== undefined) return;
@@ -87,7 +87,7 @@ function store(state: WritableState, containment: Containment): void {
   setBlocks(state, containment, [toBlock(containment)]);
 }
 
-/** Replaces the blocks with `key` of each principal. */
+/** Replaces the blocks that the containment `key` has on each of its principals with `own`. */
 export function setBlocks(
   state: WritableState,
   { key, principals }: Pick<Containment, 'key' | 'principals'>,

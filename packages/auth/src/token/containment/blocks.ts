@@ -58,8 +58,8 @@ const indexCarriedBlocks = memoizeParser((carried) =>
 );
 
 /**
- * Returns a view of the token store that also has the blocks which a restore has carried, until the state has them
- * itself. They therefore apply from the first request after the restore.
+ * Returns a view of the token store that includes the blocks from a restore's log entry. The blocks therefore apply
+ * from the first request after the restore, before the leader has written them to the state.
  */
 export function withCarriedBlocks(state: ReadableState, carried: Uint8Array): ReadableState {
   const get: ReadableState['get'] = (key) => {

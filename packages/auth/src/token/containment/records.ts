@@ -24,7 +24,7 @@ export const itemsPrefix = (key: string): string => `containment-item/${key}/`;
 export const containmentStates = ['ending', 'contained', 'released'] as const;
 export type ContainmentState = (typeof containmentStates)[number];
 
-/** Containments by state, or the blocks, items or retirements of one top-level namespace or of all (`*`). */
+/** Names a counter: of containments in one state, or of the blocks, items or retirements of one tenant or all (`*`). */
 export type ContainmentCounter = ContainmentState | `${'blocks' | 'items' | 'retirements'}/${string}`;
 
 export const counterKey = (counter: ContainmentCounter): string => `containment-count/${counter}`;

@@ -7,9 +7,9 @@ import { hasBlocksKey, readBlocks } from './blocks.ts';
 
 export type RetirementFact = Extract<TokenFact, { readonly type: 'principalRetired' | `retirements${string}` }>;
 
-/** Followed by a principal that may still have credentials. */
+/** Storage prefix of the retired principals that may still have credentials. */
 export const retiringPrefix = 'retirement-ending/';
-/** Followed by `<log time>/<principal>`. The value is the tenant. */
+/** Storage prefix of the expiry index. A key ends in `<log time>/<principal>`, and its value is the tenant. */
 export const retirementExpiryPrefix = 'retirement-expiry/';
 
 const blockKey = 'retired';

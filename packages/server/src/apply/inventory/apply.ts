@@ -55,7 +55,7 @@ export function applyUsesFact(state: WritableState, fact: UsesFact, at: FactAppl
   }
 }
 
-/** Returns the positions, among all uses of the fact, of those for which there was no room. */
+/** Stores a batch of uses. Returns the indexes, counted across all callers, of the uses that exceed the limits. */
 function recordUses(state: WritableState, { callers, limits }: UsesRecorded): readonly number[] {
   const refused: number[] = [];
   const all = callers.flatMap(({ caller, tenant, uses }) => uses.map((use) => ({ caller, tenant, use })));

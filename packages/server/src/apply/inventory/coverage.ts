@@ -46,7 +46,7 @@ export function advanceCoverage(state: PointState, report: Omit<CoverageReported
     for (const { node, name, flushedMs } of members)
       if (!listed.some((member) => member.node === node))
         gaps.push(createGap('member-removed', flushedMs, nowMs, name));
-    // A new member has joined since the leader's previous report.
+    // A new member starts at the leader's previous report, because it served no request before that.
     const flushedMs = known.get(progress?.node ?? 0)?.flushedMs ?? before.startMs;
     members = listed.map((member) => known.get(member.node) ?? { ...member, flushedMs });
   }
@@ -109,7 +109,7 @@ interface Rewind {
   readonly toMs: number;
 }
 
-/** Returns the latest time that a stored time can stand for. */
+/** Corrects a stored time after a rewind, by capping it at the time that the rewind set. */
 export function correctEnd(timeMs: number, { byMs, toMs }: Rewind): number {
   return byMs === 0 ? timeMs : Math.min(timeMs, toMs);
 }

@@ -5,7 +5,7 @@ import type { StoredUse } from './facts.generated.ts';
 export const coverageKey = 'coverage';
 export const usePrefix = 'use/';
 export const tenantGapsPrefix = 'gaps/';
-/** Stands for all namespaces except root in `tenantGapsKey` and `shareKey`. A namespace's ID has no dot. */
+/** The tenant ID for the total of all namespaces except root. It cannot collide, because a namespace's ID has no dot. */
 export const allTenants = '.';
 
 export const tenantGapsKey = (tenant: string): string => tenantGapsPrefix + tenant;

@@ -56,7 +56,7 @@ function* iterateForms(use: StoredUse): Generator<StoredUse> {
   }
 }
 
-/** Returns a use that stands for any path below `folder`. */
+/** Returns a merged use: one that records only `folder`, and may represent any path below it. */
 export function mergeUse(use: StoredUse, folder: string): StoredUse {
   return { ...use, path: folder, spelling: '', isMerged: true, revision: undefined };
 }

@@ -61,7 +61,7 @@ export async function contain(runtime: Runtime, call: Call, options: ContainOpti
   };
 }
 
-/** Returns what {@link contain} would end and list. */
+/** Returns the credentials that {@link contain} would revoke and the items that it would list, without changing anything. */
 export async function previewContainment(
   runtime: Runtime,
   call: Call,
@@ -80,7 +80,7 @@ export async function previewContainment(
   const { items, problems } = await withoutWorkBudget(() => findItems(search));
   const { kind, name, entity_id, entity_name } = formatContainment(runtime, call, containment);
   const ending = toCredentialList(tally.ending);
-  // Only a stored block makes the item of a service open.
+  // A dry run stores no block, so `isItemOpen` would report the item of a service as closed.
   const open = new Set([
     ...items.filter((item) => item.kind === 'service'),
     ...(await filterOpenItems(runtime, call, items)),
@@ -114,7 +114,7 @@ async function planContainment(
   const [first = ''] = subject.principals;
   const blockedMs = getLogTimeMs(call);
   const sparedUntilMs = sinceSeconds === undefined ? 0 : Math.max(0, blockedMs - 1000 * sinceSeconds);
-  // Tracked, so that concurrent requests create one containment.
+  // This read is tracked, so that concurrent requests conflict and create only one containment.
   const earlier = readBlocks(call.state, first)
     .flatMap(({ key, releasedMs }) => (releasedMs === 0 ? (readContainment(getStore(runtime), key) ?? []) : []))
     .find(({ principals }) => principals[0] === first);
@@ -175,7 +175,7 @@ function describePrincipal(found: ResolvedPrincipal, input: Secret): Omit<Plan, 
   const { kind, name, principals, entity, token, links, foundBy } = found;
   const own = links.at(-1);
   const isShared = own !== undefined && findLastOfFullSeries(links, own) !== undefined;
-  // An entity's time is not later than its log time. A handover, or a successor that shares the link, moves a link's time.
+  // The entity's creation time is a safe lower bound. A link's time is not, if the link was handed over or is shared.
   const entityMs = kind !== 'spiffe-id' && entity?.mergedIds.length === 0 ? entity.createdMs : 0;
   const containment = {
     ...containmentCodec.initial,
@@ -199,7 +199,7 @@ function blocksCaller({ caller }: Call, containment: Containment): boolean {
   return refusesLinks(containment, caller?.provenance ?? []);
 }
 
-/** Names the caller. A tenant does not learn the names of an ancestor's users. */
+/** Returns the caller's display name, or a placeholder that hides a user of an ancestor namespace from the tenant. */
 export function describeOperator({ caller }: Call): string {
   return caller?.isFromOtherNamespace === true ? '(ancestor namespace)' : (caller?.displayName ?? '');
 }

@@ -16,9 +16,9 @@ export class CredentialTally {
   readonly scope: Scope;
   readonly ending: Holdings = createHoldings();
   readonly spared: Holdings = createHoldings();
-  /** The callers of the ending tokens, by ID. */
+  /** The inventory callers of the tokens to revoke, by ID. */
   readonly callers: Map<string, UseCaller> = new Map();
-  /** The number of ending credentials that others may be using. */
+  /** The number of credentials to revoke that other clients may be using. */
   handedOverCount = 0;
   #ownCount = 0;
   readonly #principals: ReadonlySet<string>;
@@ -32,7 +32,7 @@ export class CredentialTally {
   /** Counts a credential if it derives from the contained principal. Returns true if it must be revoked. */
   add(runtime: StateReader, credential: Credential): boolean {
     const links = credential.links.filter(({ principal }) => this.#principals.has(principal));
-    // The principal's own secret IDs would log in again after a release. Later ones are their replacements.
+    // The principal could log in with its own secret IDs after a release. Those issued after the block are replacements.
     const isOwn =
       this.#principals.has(findLoginPrincipal(credential) ?? '') &&
       (credential.links.at(-1)?.timeMs ?? 0) <= this.containment.blockedMs;

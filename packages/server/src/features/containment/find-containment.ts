@@ -27,7 +27,7 @@ export async function requireContainment(runtime: Runtime, call: Call, input: Se
 
 async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
   const stored = await findByStoredName(runtime, call, input);
-  // The name of a credential is generated, but that of an entity or a login can pass to another principal.
+  // A credential's name is unique, but the name of an entity or login may since have been reused by another principal.
   if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
   const matches = stored === undefined ? [] : [stored];
   for (const { name, principals } of await findPrincipals(runtime, call, input)) {
@@ -51,7 +51,7 @@ export function findById(runtime: Runtime, call: Call, input: Secret): Containme
   return /^\w{1,64}$/.test(id) ? readContainment(getStore(runtime), `${call.namespace.id}/${id}`) : undefined;
 }
 
-/** Finds a containment without its principal, which the scan or an operator may have deleted. */
+/** Finds a containment by the names in its record, because the scan or an operator may have deleted the principal. */
 export async function findByStoredName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
   const byId = findById(runtime, call, input);
   if (byId !== undefined) return byId;

@@ -18,15 +18,15 @@ export const itemsCarriedMax = 50_000;
 export const aclChecksPerContainmentMax = 2_000_000;
 /** Maximum callers that a scan remembers from the tokens of one containment. */
 export const callersPerScanMax = 1_000;
-/** Credentials of each kind that a status names. */
+/** Maximum credentials of each kind that a status lists. */
 export const credentialsListedMax = 20;
-/** Maximum length of such a credential's name. One fact holds all of them. */
+/** Maximum length of a listed credential's name. All listed names must fit in one fact. */
 export const listedNameLengthMax = 512;
-/** Gaps in the record of uses, or paths of deleted mounts, that a status names. */
+/** Maximum gaps in the recorded uses, and maximum paths of deleted mounts, that a status lists. */
 export const gapsListedMax = 10;
 /** Revocations or items per transaction. Applying one takes a few milliseconds. */
 export const recordsPerBatchMax = 128;
-/** Time after which a scan leaves the lists of further containments to the next scan, which also serves new ones. */
+/** Time that one scan may spend listing items. The remaining containments wait for the next scan, so new ones are not delayed. */
 export const listingDurationMsMax = 10_000;
 /**
  * While only earlier revocations remain, the leader waits this many times as long as the last scan took. The factor

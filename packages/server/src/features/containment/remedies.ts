@@ -1,4 +1,4 @@
-// The steps that follow a containment.
+// The operator's actions after a containment: dismiss items, rotate accounts and release the principal.
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { containmentPrefix, parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
 import { isRetirement } from '@lockstep/auth/token/containment/retirements';

@@ -7,7 +7,7 @@ import type { FactRecord } from '../../apply/transaction.ts';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import type { Credential } from '../inventory/credentials.ts';
 
-/** Only marks leases. The scheduler revokes them, and shares its capacity between tenants. */
+/** Builds the facts that revoke credentials. A lease is only marked; the scheduler revokes it, fairly across tenants. */
 export async function buildRevocations(
   runtime: EngineRunner,
   { now, signal }: Pick<Call, 'now' | 'signal'>,

@@ -13,13 +13,13 @@ interface RevocationScan<Owner> {
   readonly kind: 'contained' | 'retired';
   readonly call: Pick<Call, 'now' | 'signal'>;
   readonly restoredIndex: number;
-  /** Returns the containments or retirements that end a credential. */
+  /** Returns the owners of a credential: the containments or retirements that require its revocation. */
   readonly match: (credential: Credential) => readonly Owner[];
 }
 
 export interface RevocationResult<Owner> {
   readonly hasRevoked: boolean;
-  /** False if some credentials could not be read. Any owner may then have more. */
+  /** False if some credentials could not be read. Any owner may then have unrevoked credentials. */
   readonly isComplete: boolean;
   /** The owners of the credentials whose revocation failed. */
   readonly failed: ReadonlySet<Owner>;

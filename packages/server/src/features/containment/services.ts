@@ -106,7 +106,7 @@ export class WrittenServices {
       }
   }
 
-  /** Selects the services whose place nobody else has approved, or can still review. The host group `*` is unknown. */
+  /** Selects the services whose place has no independent approval or can no longer be reviewed. `group` is `*` if unknown. */
   async #selectExposed(
     scope: Scope,
     fromMs: number,
@@ -115,7 +115,7 @@ export class WrittenServices {
     const exposed = await mapYielding(this.#names.get(scope.id) ?? [], (name) => {
       const service = readServiceRecord(getScanState(this.#runtime, scope.mounts.service), name);
       const deletedMs = Math.max(deletions.get(getServicePath(name)) ?? 0, deletions.get('*') ?? 0);
-      // A successor shares its callers with the deleted service, so their uses cannot be told apart.
+      // A recreated service has the same callers as the deleted one, so their uses cannot be distinguished.
       const replacedMs = Math.min(deletedMs, service?.createdMs ?? 0);
       if (
         service === undefined ||
@@ -147,7 +147,7 @@ function listServiceNames({ policies }: UseCaller): readonly string[] {
   return policies.flatMap((policy) => (policy.startsWith(prefix) ? policy.slice(prefix.length) : []));
 }
 
-/** Returns the fields of a service's item. Its revision names the containment. */
+/** Returns the fields of a service's item. `revision` holds the containment's key. */
 export function describeService(
   { key, blockedMs }: Containment,
   name: string,

@@ -16,7 +16,7 @@ import { findItemMount, isItemOpen, listLogins } from './items.ts';
 import { getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 
-/** The ID of the item that records the dismissal of the evidence's problems. Its revision is their text. */
+/** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
 
 type ListName = 'valid_elsewhere' | 'replace' | 'review';
@@ -133,7 +133,7 @@ export function filterOpenItems(
   return filterYielding(items, (item) => isItemOpen(runtime, item, stableMs));
 }
 
-/** Sorts open items into their lists. Returns a page of each, with the certain items first. */
+/** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */
 export async function formatLists(
   runtime: StateReader,
   call: Call,

@@ -1,4 +1,4 @@
-// Reads the tokens, leases and stored credentials of a namespace in one form. There is no index by link, so each use is a scan.
+// Reads the tokens, leases and stored credentials of a namespace as one type. There is no index by link, so each search is a scan.
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { readTokenLinks, readTokenRecord, readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
@@ -137,7 +137,7 @@ export async function* scanServices(
   }
 }
 
-/** Returns the principal as which a secret ID logs in. The secret ID belongs to it, but does not derive from it. */
+/** Returns the principal that a secret ID authenticates. Its links name its issuer instead. */
 export function findLoginPrincipal(credential: Credential): string | undefined {
   if (!('stored' in credential) || credential.stored.login === undefined) return undefined;
   return deriveLoginPrincipal(credential.mount.view, credential.stored.login.aliasName);

@@ -20,7 +20,7 @@ export function findHolder(
   links: readonly Link[],
 ): { readonly entity: Entity | undefined; readonly host: Entity | undefined } {
   const token = links.findLast(({ principal }) => parsePrincipal(principal, 'token') !== undefined);
-  // The links of the requesting token's login are handed over together with the token's own.
+  // Select the links of the requesting token's own login. A handover gives them the same time as the token's link.
   const own = links.filter((link) => (token?.isHandedOver ? link.timeMs === token.timeMs : !link.isHandedOver));
   const [entity, voucher] = toLinkedEntities(own)
     .toReversed()

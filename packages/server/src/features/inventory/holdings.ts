@@ -33,7 +33,7 @@ export type Holding = {
   /** The display name, database user, role or common name. */
   readonly name: string;
   readonly expire_time: string | null;
-  /** True if the subject issued this credential, or its origin, as a secret ID, an orphan token or a certificate. */
+  /** True if the credential is, or derives from, a secret ID, orphan token or certificate that the subject issued. */
   readonly handed_over: boolean;
 };
 

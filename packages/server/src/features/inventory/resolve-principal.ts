@@ -1,4 +1,4 @@
-// Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
+// Finds a principal by a name or a credential. The input may be a token, so no error or result repeats it.
 import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
@@ -45,7 +45,7 @@ import { findHolder, listEntityPrincipals } from './holder.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
-  /** A spelling that selects only this principal, such as `entity:alice`. A batch token has none, and gets a label. */
+  /** A qualified name that selects only this principal, such as `entity:alice`. A batch token has only a label. */
   readonly name: string;
   readonly foundBy: Spelling;
   /** The entity itself, or the one that holds or requested the credential. */
@@ -57,7 +57,7 @@ export interface ResolvedPrincipal {
   readonly principals: readonly string[];
 }
 
-/** The next step after a name was not found. */
+/** The hint in the error for an unknown name. */
 export const unstoredCredentialHint =
   "for an SVID's serial number or a former database user, search the audit log: see docs/access/trace-a-credential.md";
 
@@ -125,7 +125,7 @@ export async function findPrincipals(
   for (const foundBy of spelling === undefined ? spellings : [spelling]) {
     // Only a batch token is longer than a storage key.
     if (foundBy !== 'token' && Buffer.byteLength(text) > storageKeyBytesMax / 2) continue;
-    // These names are generated, and finding them takes a scan.
+    // Skip these scans after a match. Their names are generated, so a second match is unlikely.
     if (found.length > 0 && (foundBy === 'secret-id' || foundBy === 'database-user')) break;
     for (const match of await finders[foundBy](search))
       if (!found.some(({ principals }) => principals[0] === match.principals[0])) found.push({ ...match, foundBy });
@@ -195,7 +195,7 @@ function formatEntityName(search: Search, { id, name, aliasIds: [aliasId = ''] }
   const login = mount?.kind === 'approle' ? alias?.metadata.find(({ key }) => key === 'role_name')?.value : alias?.name;
   if (!isGeneratedEntityName(name) || mount === undefined || login === undefined) return `entity:${name}`;
   const text = removePrefix(mount.path, 'auth/') + login;
-  // The search trims and limits its input, so it might not find another name again.
+  // The search trims and limits its input, so it could not resolve a long login name or one with spaces.
   if (!/^[!-~]{1,200}$/.test(text)) return `entity:${name}`;
   const owners = listLoginNames({ ...search, text }).flatMap(
     (one) => findAliasOwner(search, one.mount, one.name) ?? [],
@@ -225,7 +225,7 @@ function matchCredential({ runtime, scope }: Search, kind: Match['kind'], name: 
   return { kind, name, entity: findHolder(runtime, scope, links).entity, token: undefined, links, principals };
 }
 
-/** Minting records nothing, so a SPIFFE ID without a login could be a typing error, and needs its prefix. */
+/** Finds a SPIFFE ID. Minting records nothing, so an ID without a login may be mistyped, and requires its explicit prefix. */
 function findSpiffeId(search: Search): readonly Match[] {
   const { scope, text, spelling } = search;
   if (!/^spiffe:\/\/[\w.-]+\/[\w./-]+$/.test(text)) return [];
@@ -338,7 +338,7 @@ function findAliasOwner(
   return readEntity(state, alias.ownerId);
 }
 
-/** A tenant may not use hashes: it could import accessors of its choice, and so test guesses for any audited value. */
+/** Reports whether to search by audit hash. A tenant may not: it could import chosen accessors to test guesses of audited values. */
 function isAuditHash({ call, scope, text }: Search): boolean {
   return text.startsWith('hmac-sha256:') && (scope.id === rootNamespace || call.caller?.isRoot === true);
 }

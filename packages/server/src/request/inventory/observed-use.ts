@@ -60,7 +60,7 @@ export function toStoredUse(runtime: Pick<StateReader, 'state' | 'time'>, observ
     ttlSeconds:
       observed.isMissing === true || observed.revision !== undefined ? 0 : findTtlSeconds(runtime, observed, path),
   };
-  // The name of an existing KV secret is stored in any case.
+  // The name of an existing KV secret is already in the state, so recording it reveals nothing.
   if (use.revision !== undefined || capability === 'login') return use;
   const kept = omitUnrecordedName(path);
   return kept === path ? use : mergeUse(use, kept.slice(start));
@@ -71,7 +71,7 @@ export function omitUnrecordedName(path: string): string {
   return unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
 }
 
-/** Reads the role now, because it may be changed or deleted while its credentials are valid. */
+/** Returns the lifetime of the issued credential. It is read now, because the role may change while the credential is valid. */
 function findTtlSeconds(runtime: Pick<StateReader, 'state'>, { scope, capability }: ObservedUse, path: string): number {
   const identity = { id: scope.mounts.identity, path: 'identity/', maxLeaseTtlSeconds: systemLeaseTtlSeconds };
   const { kind = 'identity', view = identity } = findMountByPath(getRoutingState(runtime, scope.mounts), path) ?? {};

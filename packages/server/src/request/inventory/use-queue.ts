@@ -20,7 +20,7 @@ export interface UnsavedGap {
   readonly gap: Gap;
 }
 
-/** The contents of a queue, on their way from a worker to the main thread. */
+/** The contents of a worker's queue, as sent to the main thread. */
 export interface UnsavedUses {
   readonly uses: readonly QueuedUse[];
   readonly gaps: readonly UnsavedGap[];
@@ -31,7 +31,7 @@ interface TenantQueue {
   readonly tenants: readonly string[];
   readonly uses: Map<string, QueuedUse>;
   units: number;
-  /** No use in the queue is older. */
+  /** A lower bound for the times of the queued uses. */
   oldestMs: number;
   /** Number of uses, from the oldest, that were waiting at the last `markBacklog`. */
   backlog: number;
@@ -133,7 +133,7 @@ export class UseQueue {
     for (const { tenant, gap } of saved) if (this.#gaps.get(tenant) === gap) this.#gaps.delete(tenant);
   }
 
-  /** Makes the waiting uses the backlog. Later ones are not part of it, so a flush ends although uses keep arriving. */
+  /** Marks the queued uses as the backlog. Later uses are not part of it, so a flush ends even if uses keep arriving. */
   markBacklog(): void {
     for (const queue of this.#queues.values()) queue.backlog = queue.uses.size;
   }
@@ -152,12 +152,12 @@ export class UseQueue {
   }
 }
 
-/** Returns the tenant to whose share a use counts. Only a token of the root namespace can act in another tenant. */
+/** Returns the tenant whose share is charged for a use. Only a token of the root namespace can act in another tenant. */
 export function getCallerTenant({ caller, tenant }: QueuedUse): string {
   return caller.namespace === rootNamespace ? rootNamespace : tenant;
 }
 
-/** Returns the tenants whose reports need a use. */
+/** Returns the tenants whose reports are incomplete if the use is lost. */
 function listTenants(item: QueuedUse): readonly string[] {
   return getCallerTenant(item) === item.tenant ? [item.tenant] : [rootNamespace, item.tenant];
 }

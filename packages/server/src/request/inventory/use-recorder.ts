@@ -107,7 +107,7 @@ export class UseRecorder {
   #expire(nowMs: number): void {
     const { restoredIndex } = this.#runtime;
     const ageMs = nowMs - this.#sinceMs;
-    // A slow request has an earlier time. A still earlier one shows a rewind.
+    // A slow request can be up to one deadline behind. An even earlier time means that the cluster time was set back.
     const isCurrent = ageMs < useRepeatWindowMs && ageMs > -requestDeadlineMsMax;
     if (isCurrent && restoredIndex === this.#restoredIndex && this.#units < recentUseUnitsMax) {
       if (ageMs < 0) this.#sinceMs = nowMs;

@@ -18,11 +18,11 @@ import {
 
 /** The policies that the logins of one auth mount can get. */
 interface MountPolicies {
-  /** Those of external groups and of a directory. Any login may get them. */
+  /** The policies of external groups and directory groups. Any login may get them. */
   readonly shared: Set<string>;
-  /** Those of all roles, except users and AppRoles. Any entity of the mount may log in with such a role. */
+  /** The policies of all roles, except users and AppRoles. Any entity of the mount may log in with such a role. */
   readonly ofRoles: Set<string>;
-  /** Those of each user and AppRole, by its name. Only one entity can log in with it. */
+  /** The policies of each user and AppRole, by its name. Only one entity can log in as each. */
   readonly byLogin: Map<string, readonly string[]>;
 }
 
@@ -30,7 +30,7 @@ interface MountPolicies {
 export async function listCompanions(context: ReportContext, scope: Scope, name: string): Promise<readonly string[]> {
   const companions = new Set([defaultPolicyName]);
   const pools = new Set<ReadonlySet<string>>();
-  /** Adds policies that occur together, and with any one role of the mounts. */
+  /** Adds the companions from a token that has `policies` and may log in with any one role of `mounts`. */
   const add = (policies: readonly string[], mounts: readonly MountPolicies[] = []): void => {
     const hasPolicy = policies.includes(name) || mounts.some(({ shared }) => shared.has(name));
     if (!hasPolicy && !mounts.some(({ ofRoles }) => ofRoles.has(name))) return;

@@ -45,7 +45,7 @@ export function findLoss(
   return losses.find(({ isCertain }) => isCertain) ?? losses[0];
 }
 
-/** A caller that created an object needs `update` to repeat its request. An event also needs `list`. */
+/** Lists the capabilities needed to repeat a use. Repeating a `create` needs `update`, and an event also needs `list`. */
 export function listNeededCapabilities({ capability, usedSudo }: Use): readonly Capability[] {
   if (capability === 'login') return [];
   const needed: Capability[] = [capability];
@@ -89,7 +89,7 @@ function findFolderLoss(folder: string, capability: Capability, before: Access, 
     : undefined;
 }
 
-/** A subscriber depends on the rules for events that have not happened yet. A new rule can override them. */
+/** Reports whether `after` removes or overrides a `subscribe` rule. A subscriber needs those rules for future events too. */
 function hasLostEventRule(before: Access, after: Access): boolean {
   const allows = ({ acl }: Access, path: string): boolean => acl.capabilities(path).includes('subscribe');
   if (listSamplePaths(after, '').some((path) => allows(before, path) && !allows(after, path))) return true;
@@ -99,7 +99,7 @@ function hasLostEventRule(before: Access, after: Access): boolean {
   );
 }
 
-/** Returns the rules that apply below a folder, by a text that has all that matters for one capability. */
+/** Returns the rules that apply below a folder. Two rules have the same key if they are equivalent for `capability`. */
 function describeRulesBelow(access: Access, folder: string, capability: Capability): ReadonlyMap<string, Rule> {
   const describe = (grant: Layer, { pattern, capabilities, isDeny, constraints }: Rule): string =>
     formatRuleAsHcl(`${grant.scope.id} ${pattern.text} ${isDeny}`, {
@@ -116,7 +116,7 @@ function describeRulesBelow(access: Access, folder: string, capability: Capabili
 /** The part of an {@link Access} that one namespace's policies give. */
 export type Layer = Access['grants'][number];
 
-/** Returns the start that a path of the access's namespace has in the layer's policies. */
+/** Returns the path of the accessed namespace relative to the layer's, which prefixes the paths in the layer's policies. */
 export function getLayerPrefix({ scope }: Access, layer: Pick<Layer, 'scope'>): string {
   return scope.path.slice(layer.scope.path.length);
 }
@@ -157,7 +157,7 @@ export interface SourceRule {
   readonly rule: Rule;
 }
 
-/** Returns the rules that allow a use. For a merged path, returns all that may have. */
+/** Returns the rules that allow a use. For a merged use, returns every rule that may have allowed it. */
 export function listDecidingRules(context: ReportContext, access: Access | undefined, use: Use): readonly SourceRule[] {
   const needed = listNeededCapabilities(use);
   if (access === undefined || needed.length === 0) return [];

@@ -71,7 +71,7 @@ export async function findPrincipal(
   return select(below);
 }
 
-/** A user or an AppRole has one entity. If both match, the result is the entity, whose report covers that login. */
+/** Selects the only match. If a user or AppRole and its entity both match, returns the entity, whose report covers both. */
 function selectOne(context: ReportContext, all: readonly FoundPrincipal[]): FoundPrincipal | undefined {
   const { runtime, scope } = context;
   const logins = all.flatMap((one) =>
@@ -138,7 +138,7 @@ async function findByName(context: ReportContext, scope: Scope, name: string): P
   ].filter((found) => found !== undefined);
 }
 
-/** A service's login role has all of its callers and credentials, wherever the service runs. */
+/** Returns a service's login role, to which all of the service's callers and credentials belong. */
 async function findServiceRole(context: ReportContext, scope: Scope, name: string): Promise<Grant | undefined> {
   const service = namePattern.test(name)
     ? readServiceRecord(context.runtime.state(scope.mounts.service), name)
@@ -146,7 +146,7 @@ async function findServiceRole(context: ReportContext, scope: Scope, name: strin
   return service && (await readRoles(context, scope)).byLogin.get(`${service.loginMount}/${getServiceRoleName(name)}`);
 }
 
-/** Leads from a credential to its holder, unless `kind` asks for the credential itself. */
+/** Finds a credential by name and returns its holder, or the credential itself if `kind` selects it. */
 async function findByCredential(
   context: ReportContext,
   scope: Scope,

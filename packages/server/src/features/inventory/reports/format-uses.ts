@@ -38,7 +38,7 @@ function getReportedPath({ path, isMerged, capability }: Use): string {
   return isMerged && capability !== 'login' ? `${path}*` : path;
 }
 
-/** A caller is as visible as its entity, or as its role if it has no entity. */
+/** Reports whether the client may see a caller's entity, or its role if it has no entity. */
 export function isCallerVisible(context: ReportContext, { scope, entityId, role }: Caller): boolean {
   if (context.visibility.showsAll(scope)) return true;
   return (entityId === '' ? referToRole(context, scope, role) : referToEntity(context, scope, entityId)) !== null;

@@ -25,7 +25,7 @@ import {
 export interface VisibleHolder extends Holder {
   readonly principal: ObjectReference;
   readonly conditions: readonly AccessCondition[];
-  /** Another holder that covers this one, unless their access differs: an entity without its role, or a token after a new login. */
+  /** The entity without its role, or the token after a new login. A report omits this holder if both have the same access. */
   readonly baseline?: Subject | undefined;
 }
 

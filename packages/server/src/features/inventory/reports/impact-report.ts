@@ -81,7 +81,7 @@ export async function reportImpact(
   }
   const { items, total } = found.toPage();
   const impacted = await mapYielding(items, async ({ use, hasTokens, outcome, reason }) => {
-    // Bisects for a change before which the outcome is another.
+    // Binary search for the change that causes this outcome.
     let [low, high] = [0, last.step];
     while (low < high) {
       await context.pace();
@@ -94,7 +94,7 @@ export async function reportImpact(
   return { impacted: { items: impacted, total }, caller_count: callerIds.size, unevaluated: plan.unevaluated };
 }
 
-/** A child token has no role, but may get its policies from any login of its entity. Terraform always uses such a token. */
+/** Applies the effects on an entity's logins to its child tokens, which have no role. Terraform always uses a child token. */
 async function extendToChildTokens(context: ReportContext, { logins, roleChanges }: Plan): Promise<void> {
   if (roleChanges.size === 0) return;
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
@@ -157,8 +157,8 @@ function readPermissionInputs(context: ReportContext, stage: Stage, subject: Sub
 }
 
 /**
- * Returns a test for whether tokens with a caller's recorded policies can still exist. After its role has changed, the old
- * policies matter only until those tokens end.
+ * Returns a function that reports whether tokens with a caller's recorded policies can still exist. After a role has
+ * changed, its old policies matter only until those tokens expire.
  */
 function createTokenTest(context: ReportContext): (caller: Caller) => Promise<boolean> {
   const [scanned, live] = [new Set<string>(), new Set<string>()];
@@ -241,7 +241,7 @@ function listPathEffects({ runtime }: ReportContext, stage: Stage, use: Use): re
   ]);
 }
 
-/** A deleted secret cannot be patched, and writing it again needs `create`. */
+/** Returns a deletion's effect on a recorded write: a deleted secret cannot be patched, and writing it again needs `create`. */
 function findWriteEffect(stage: Stage, { scope, path, capability, caller }: Use): Effect | undefined {
   const effect = stage.plan.writes.get(`${capability} ${scope.path}${path}`);
   if (effect === undefined || capability === 'patch') return effect;
@@ -254,7 +254,7 @@ function findWriteEffect(stage: Stage, { scope, path, capability, caller }: Use)
     : { ...effect, reason: `${effect.reason}, and the caller lacks create` };
 }
 
-/** Deleting an auth mount revokes its tokens with their children, and ends the memberships in its external groups. */
+/** Lists the deletions of auth mounts that affect a caller. They revoke tokens with their children, and end external memberships. */
 function listLostMounts(context: ReportContext, { plan: { removed } }: Stage, caller: Caller): readonly Effect[] {
   if (removed.size === 0) return [];
   const own = removed.get(caller.loginMount);
@@ -276,7 +276,7 @@ function getIssuerKey({ loginMount, entityId, linkedEntities }: Caller): string 
   return loginMount || entityId || (linkedEntities.at(-1)?.entityId ?? '');
 }
 
-/** Lists what a caller can be after its next login. A change of a directory's group or a parent's role may or may not apply to it. */
+/** Lists the subjects that a caller may become at its next login. A change of a directory group or a parent's role may not apply. */
 function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller): readonly Subject[] {
   const list = (key: string): readonly RoleChange[] =>
     stage.plan.roleChanges.get(key)?.filter(({ change }) => change <= stage.step) ?? [];
@@ -296,7 +296,7 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
   return added.length === 0 ? [next] : [next, { ...next, policies: [...policies, ...added] }];
 }
 
-/** A login whose alias is gone gets a new entity, which like the empty ID has no policies or groups. */
+/** Returns the entity of a caller's next login. The ID is empty if its alias is deleted, because a new entity has no policies. */
 function findNextEntityId(context: ReportContext, stage: Stage, { scope, entityId, loginMount }: Caller): string {
   if (!stage.plan.overlay.hasWrites(scope.mounts.identity)) return entityId;
   const [before, after] = [context.runtime.state(scope.mounts.identity), stage.state(scope.mounts.identity)];

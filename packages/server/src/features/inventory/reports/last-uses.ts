@@ -9,9 +9,9 @@ import { listDecidingRules } from './evaluate-use.ts';
 import { cacheAccess, type Caller, isInPeriod, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';
 import { type Access, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
 
-/** What the record says about each object. A key is the object's namespace followed by its API path. */
+/** The last recorded use of each object. A key is the object's namespace followed by its API path. */
 export interface LastUses {
-  /** The time of a use. It is the last one unless it lies in the period. */
+  /** The time of each object's last use, or of any use within the report's period. */
   readonly certain: Map<string, number>;
   /** The objects and folders that were possibly used in the period. */
   readonly possible: Set<string>;
@@ -75,7 +75,7 @@ async function addCaller(context: ReportContext, found: LastUses, caller: Caller
   }
 }
 
-/** `lockstep plan` reads each declared secret with an ordinary request. Unlike a workload, it also reads the declared settings. */
+/** Reports whether a use identifies its caller as `lockstep plan`, which reads secrets like a workload but also reads settings. */
 function isPartOfPlan({ path, capability }: Use): boolean {
   return path === 'sys/access/impact' || (capability === 'read' && /^sys\/(?:mounts|policies\/acl)\//.test(path));
 }

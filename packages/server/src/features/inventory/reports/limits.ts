@@ -21,9 +21,9 @@ export const companionsSizeMax: number = 8 * 1024 * 1024;
 export const overlayBytesMax: number = 32 * 1024 * 1024;
 /** Maximum length of the names and values in a response, which is serialized without yielding. Each rule repeats its groups. */
 export const reportLengthMax: number = 8 * 1024 * 1024;
-/** Minimum default period in a cluster that is older than its record. It includes work that runs once a month. */
+/** Minimum default period if recording began after the cluster was created. It covers monthly jobs. */
 export const upgradedPeriodMsMin: number = 32 * 86_400_000;
 /** Default period of `unused`, unless the record is shorter. */
 export const unusedPeriodMsDefault: number = 90 * 86_400_000;
-/** Age until which an object is new, unless the client chose the period. A monthly job has run by then. */
+/** Age below which an object is too new to be reported as unused, unless the client chose the period. It covers monthly jobs. */
 export const newObjectAgeMsMax: number = 31 * 86_400_000;

@@ -36,7 +36,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   const [did, outdated] = [new UseCollector(context), new UseCollector(context)];
   const readers = new Map<string, Use>();
   const writers = new Set<string>();
-  // The author of a patch has the other fields only after reading the previous version.
+  // The author of a patch knows the whole secret only if it has read the previous version.
   const isAuthor = (use: Use): boolean =>
     writers.size === 1 &&
     writers.has(identifyReader(use)) &&
@@ -71,7 +71,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   };
 }
 
-/** Explains why an empty list might not mean that nobody uses the path that the client had in mind. */
+/** Adds notes that explain why an empty list of callers may not prove that the path is unused. */
 async function addNotes(context: ReportContext, located: LocatedPath, shortPath: string): Promise<void> {
   const { scope, path, target, isPublic } = located;
   const { runtime, notes } = context;
@@ -96,7 +96,7 @@ function mayHaveWritten({ caller, capability, lastMs, isMerged }: Use, { author,
   return author.entityId === caller.entityId && (author.entityId !== '' || author.actor === caller.displayName);
 }
 
-/** A change of its policies or a new enrollment makes a new caller of a workload. The earlier caller never reads again. */
+/** Returns a key that identifies a workload across policy changes and enrollments, each of which creates a new caller. */
 function identifyReader({ caller }: Use): string {
   const { id, entityId, role } = caller;
   if (entityId === '' || role === undefined) return id;

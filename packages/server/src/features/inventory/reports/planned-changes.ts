@@ -46,13 +46,13 @@ export interface Plan extends Simulation {
   readonly removed: Map<string, Effect>;
   /** The effects on the consumers of an engine's objects. A folder has those of the objects below it. */
   readonly objects: Map<string, Effect>;
-  /** The effects on writes that need a deleted secret, by `update` or `patch`, a space, and the key of the write's path. */
+  /** The effects on writes to a deleted secret. A key is `update` or `patch`, a space, and the key of the written path. */
   readonly writes: Map<string, Effect>;
   /** The paths and folders whose callers `removed`, `objects` and `writes` may affect. */
   readonly paths: Map<string, { readonly scope: Scope; readonly path: string }>;
   /** The effects on logins, by the key of a role, the ID of an auth mount, or an entity's ID for its child tokens. */
   readonly logins: Map<string, Effect>;
-  /** The changes of policies, with the same keys. Only those of a role are certain to apply. */
+  /** The policy changes, keyed like `logins`. Only the changes under a role's key are certain to apply. */
   readonly roleChanges: Map<string, RoleChange[]>;
   /** The roles after the changes so far. */
   readonly roles: Map<string, Pick<Grant, 'policies' | 'addsDefault'>>;
@@ -230,7 +230,7 @@ async function addLoginChange(context: ReportContext, plan: Plan, change: Routed
   if (/^\/(?:custom-)?secret-id$/.test(setting)) return;
   const path = change.path.slice(0, change.path.length - setting.length);
   const role = source && (await findGrant(context.runtime, scope, context.call, path));
-  // A directory's users can log in without an object here, and their groups are not recorded.
+  // A directory's users can log in without a user record in the mount, and their groups are not recorded.
   const isDirectory = listGrantSources(mount.engine).some(({ kind }) => kind === 'config');
   const isShared = source === undefined || (isDirectory && (source.kind !== 'user' || role === undefined));
   const key = isShared ? mount.view.id : getRoleKey(scope, path);

@@ -31,7 +31,7 @@ export async function* iterateCallerUses(context: ReportContext, caller: Caller)
   }
 }
 
-/** The record limits the number of one caller's uses. */
+/** Lists a caller's uses in the period. The limit on stored uses per caller bounds the result. */
 export async function listCallerUses(context: ReportContext, caller: Caller): Promise<readonly Use[]> {
   const uses: Use[] = [];
   for await (const use of iterateCallerUses(context, caller)) uses.push(use);
@@ -64,7 +64,7 @@ export function isContained({ runtime }: ReportContext, { caller }: Use): boolea
   return ids.some((id) => isEntityContained(runtime, caller.scope, id));
 }
 
-/** A use that is repeated soon after its recorded time is not recorded again. */
+/** Reports whether a use may lie in the period, given that its last occurrence can be `useResolutionMs` after `lastMs`. */
 export function isInPeriod({ startMs }: ReportContext, lastMs: number): boolean {
   return lastMs + useResolutionMs > startMs;
 }

@@ -33,7 +33,7 @@ export function referToToken(
   return visibility.reveal(scope, { kind: 'token', name: displayName, path: `auth/token/accessors/${accessor}` });
 }
 
-/** A deleted entity has only its ID. */
+/** Returns a reference to an entity. A deleted entity is named by its ID. */
 export function referToEntity(context: ReportContext, scope: Scope, id: string): Reference {
   if (id === '') return null;
   const entity = readEntity(context.runtime.state(scope.mounts.identity), id);
@@ -66,7 +66,7 @@ export function listLogins(
   });
 }
 
-/** A principal, as the start of the ways to its policies. */
+/** A principal with the sources of its policies: its token or role, and its entity or group. */
 export interface Holder {
   readonly access: Access;
   /** The ID of its entity or group, or empty. */
@@ -76,7 +76,7 @@ export interface Holder {
   readonly role?: Grant | undefined;
 }
 
-/** A group of a holder, with the shortest chain that leads to it. The chain ends with the group. */
+/** A group to which a holder belongs, with the shortest chain of nested groups from the holder to that group. */
 export interface Membership {
   readonly scope: Scope;
   readonly group: Group;
@@ -107,7 +107,7 @@ export interface Assignment {
   readonly isExternal: boolean;
 }
 
-/** Lists each way in which a holder gets a visible policy. */
+/** Lists a holder's visible policies, once for each token, role, entity or group that assigns them. */
 export function listAssignments(context: ReportContext, holder: Holder): readonly Assignment[] {
   const [home] = holder.access.grants;
   if (home === undefined) return [];

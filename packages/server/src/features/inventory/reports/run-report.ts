@@ -85,7 +85,7 @@ async function buildInTurn(
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
 }
 
-/** The record of an upgraded cluster starts with a gap. Until it is long enough, it lacks some of the existing clients. */
+/** Returns the default start of the period. If recording began late, the period includes the initial gap until it is old enough. */
 function getDefaultStartMs({ startMs, gaps }: UseEvidence, nowMs: number): number {
   return gaps[0]?.fromMs === 0 ? Math.min(startMs, nowMs - upgradedPeriodMsMin) : startMs;
 }

@@ -31,7 +31,7 @@ export interface Subject {
   readonly policies: readonly string[];
 }
 
-/** How a token or caller got its policies. */
+/** The login from which a token or caller got its policies. */
 export interface Login {
   /** The ID of the auth mount. Empty for a token that another token created. */
   readonly loginMount: string;
@@ -57,7 +57,7 @@ export function resolveAccess(source: PermissionSource, subject: Subject, scope:
   return permissions && { scope, acl: permissions.acl, grants: permissions.grants };
 }
 
-/** Returns what membership in a group of the namespace `home` gives by itself. */
+/** Returns the permissions that result from membership in a group of the namespace `home`, without any other policy. */
 export function resolveGroupAccess(
   context: ReportContext,
   home: Scope,
@@ -83,7 +83,7 @@ export function resolveGroupAccess(
   });
 }
 
-/** A subject with too many groups or too large policies is denied everything, and must not fail the report. */
+/** Returns undefined for a subject that exceeds the limits on groups or policies. It has no access, and must not fail the report. */
 function unlessDenied<T>(resolve: () => T): T | undefined {
   try {
     return resolve();

@@ -123,7 +123,7 @@ function addUse(
   return { capabilities, paths: hasOneSpelling && paths.size <= pathsPerNarrowedRuleMax ? paths : undefined };
 }
 
-/** Evaluates every use with the proposal. A removed rule can uncover a denial of another spelling, or one that binds a descendant. */
+/** Checks every use against the proposal. Removing a rule can activate a deny rule for a path alias or a descendant namespace. */
 async function allowsRecordedUses(context: ReportContext, name: string, proposal: PolicySource): Promise<boolean> {
   const overlay = new StateOverlay(context.runtime);
   overlay.write(context.scope.mounts.policy, 0).put(policyStorageKey(name), encodeStoredPolicy(proposal));

@@ -89,7 +89,7 @@ function formatObject(
     if (isUncertain || [key, ...listFolders(key)].some((one) => uses.possible.has(scope.path + one)))
       return 'possibly-used';
     if (createdMs !== undefined && createdMs > context.newAfterMs) return 'new';
-    // An imported object had its uses elsewhere, and a young record says little about it.
+    // An object that predates the recording, such as an imported one, may have unrecorded uses.
     const recordStartMs = Date.parse(context.evidence.record_start);
     if ((createdMs ?? Infinity) < recordStartMs && context.newAfterMs <= recordStartMs) return 'not-recorded';
     const isForwarded = listForwardedPaths(context, scope).some((mount) => path.startsWith(mount));
@@ -120,7 +120,7 @@ async function* iterateSecrets(context: ReportContext, scope: Scope): AsyncGener
       }
 }
 
-/** Omits the groups of a directory, because a login does not record them. */
+/** Yields the roles and users of auth mounts. Omits directory groups, because a login does not record them. */
 async function* iterateLoginRoles(context: ReportContext, scope: Scope): AsyncGenerator<Candidate> {
   for (const role of (await readRoles(context, scope)).all) {
     await context.pace();
@@ -157,7 +157,7 @@ async function* iterateRoleSecretIds(context: ReportContext, scope: Scope): Asyn
   }
 }
 
-/** A rule that denies or constrains has an effect without allowing any request. */
+/** Yields the policies that may be unused. A rule that denies or constrains can be needed although it has no recorded use. */
 async function* iteratePolicies(context: ReportContext, scope: Scope, { held }: LastUses): AsyncGenerator<Candidate> {
   const forwarded = listForwardedPaths(context, scope);
   for await (const name of iteratePolicyNames(context, scope)) {

@@ -31,7 +31,7 @@ export class Visibility {
         : undefined;
   }
 
-  /** Says what is omitted. It depends only on the client, and so does not reveal whether anything was. */
+  /** A note on what the report may omit. It depends only on the client, so it does not reveal whether anything was omitted. */
   get restriction(): string | undefined {
     if (this.#sudoNamespace === undefined)
       return 'Without sudo, this report omits the paths, callers and policies that you cannot read.';
@@ -69,7 +69,7 @@ export class Visibility {
     if (!this.#acls.has(scope.id)) this.#acls.set(scope.id, this.#resolveAcl(scope));
     const acl = this.#acls.get(scope.id);
     const isGranted = (name: string): boolean => name === capability || name === 'root';
-    // The first check spares most paths the route lookup.
+    // This check avoids the route lookup for most paths.
     if (acl?.capabilities(path).some(isGranted) !== true) return false;
     return getEffectiveCapabilities(acl, canonicalizePath(this.#runtime, scope, path)).some(isGranted);
   }

@@ -47,7 +47,7 @@ export async function findWhoCan(
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
 
-/** A login is listed if its role changes the entity's access, or has a rule that would remain without the entity's own. */
+/** Reports whether a holder adds nothing to its baseline. A login is kept if its role changes the access, or grants it too. */
 function isRedundant(
   context: ReportContext,
   holder: VisibleHolder,
@@ -69,7 +69,7 @@ interface Evaluation {
   readonly capabilities: readonly string[];
   /** The path, or samples of the allowed paths in a folder. */
   readonly paths: readonly AclRequestPath[];
-  /** The templates that would decide for some identity. */
+  /** The templated rules that could match the path for some identity. */
   readonly templates: readonly SourceRule[];
 }
 
@@ -151,7 +151,7 @@ function explain(
   };
 }
 
-/** Returns a rule that stands for the `root` policy, which has none. Returns nothing for another policy. */
+/** Returns a synthetic rule for the `root` policy, which has no rules. Returns nothing for any other policy. */
 export function listRootRule({ reported }: Assignment): readonly ReportedRule[] {
   const isRoot = reported.policy.name === rootPolicyName;
   return isRoot ? [{ ...reported, rule: '*', capabilities: ['root'], conditions: [] }] : [];

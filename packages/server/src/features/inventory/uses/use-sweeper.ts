@@ -33,7 +33,7 @@ import type { Runtime } from '../../../request/runtime.ts';
 import type { Transaction } from '../../../apply/transaction.ts';
 import { reportedJobAttemptsMin } from '../../../telemetry/limits.ts';
 
-/** The mount ID of the one use that stands for all of a caller's uses of deleted mounts. No mount has it. */
+/** The placeholder mount ID under which a caller's uses of deleted mounts are merged. */
 const deletedMountId = '(deleted)';
 
 /** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
@@ -71,7 +71,7 @@ export class UseSweeper {
     const runtime = this.#runtime;
     const nowMs = await runtime.confirmRead(deadline);
     const build = (keys: readonly string[]): Pick<Transaction, 'facts' | 'expects'> => this.#buildRemoval(keys, nowMs);
-    // The next scan is hours away, so repeat a failure now, until it is reported.
+    // The next scan is hours away, so retry now, until the attempts suffice for the failure to be reported.
     for (let [keys, attempt] = [page, 0]; keys.length > 0 && attempt < reportedJobAttemptsMin; attempt++) {
       const errors = await tryRecordInBatches(runtime, keys, { build, decidedMs: nowMs, deadline });
       for (const [key, error] of errors) runtime.jobFailures.add('the removal of a recorded use', error, key);
@@ -141,7 +141,7 @@ function isLoginWithDeletedSecretId(runtime: LogWriter, key: string, stableMs: n
   return role === undefined || state.get(accessorIndexKey(role.uid, use.credentialAccessor)) === undefined;
 }
 
-/** Returns the login at a key as a use of its role alone. */
+/** Returns the recorded login at a key without the accessor of its secret ID. */
 function omitAccessor(runtime: LogWriter, key: string): readonly CallerUses[] {
   const state = getUsesState(runtime);
   const [stored, use, owner] = [
