@@ -268,7 +268,7 @@ export interface StateMachine {
    * replaces it.
    */
   readonly isCorrupt?: () => boolean;
-  /** Returns the side of a snapshot transfer that recently failed for lack of disk space. Peers are told. */
+  /** Returns the side of a snapshot transfer that recently failed for lack of disk space. Peers are notified. */
   readonly spaceShortage?: () => SnapshotSpaceShortage | undefined;
   /** Returns the fact version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;

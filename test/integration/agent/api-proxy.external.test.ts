@@ -14,7 +14,7 @@ import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 /** Debian's user `daemon`, which has a group of its own. */
 const owner = { uid: 1, gid: 1 };
-const stranger = { uid: 61_002, gid: 61_002 };
+const otherUser = { uid: 61_002, gid: 61_002 };
 const spiffe = 'spiffe/role/hosts';
 const secretPath = '/v1/secret/data/shared/app';
 const run = promisify(execFile);
@@ -130,15 +130,15 @@ describe('the API proxy', () => {
   it('serves its port only to the user of the workload, also from an IPv6 socket', async () => {
     expect(await curl(secretPath)).toEqual(hasSecret);
     expect(await curl(secretPath, ['--connect-to', '::[::ffff:127.0.0.1]:'])).toEqual(hasSecret);
-    for (const user of [stranger, root, { ...stranger, gid: owner.gid }])
+    for (const user of [otherUser, root, { ...otherUser, gid: owner.gid }])
       expect(await curl(secretPath, [], user)).toEqual([403, expect.stringContaining('Unix user')]);
-    await expect(curl(secretPath, viaSocket(), stranger)).rejects.toMatchObject({ code: 7 });
+    await expect(curl(secretPath, viaSocket(), otherUser)).rejects.toMatchObject({ code: 7 });
   });
 
   it("does not take another user's closed connection for root's", async () => {
     const request = `PUT /v1/secret/data/own/closed HTTP/1.1\\r\\nHost: 127.0.0.1:${rootPort}\\r\\nContent-Length: 11\\r\\n\\r\\n{"data":{}}`;
     const script = `for i in {1..50}; do printf '${request}' > /dev/tcp/127.0.0.1/${rootPort}; done`;
-    await run('bash', ['-c', script], { ...stranger, cwd: '/' });
+    await run('bash', ['-c', script], { ...otherUser, cwd: '/' });
     expect((await fetch(`http://localhost:${rootPort}/v1/secret/data/own/closed`)).status).toBe(404);
     expect(
       cluster.node.audited

@@ -61,7 +61,7 @@ describe.concurrent('a service that the principal placed', () => {
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
     expect((await readCheck(bob)).steps.filter(({ result }) => result === 'failed')).toMatchObject([{ kind: 'owner' }]);
     await expect(bob.write(`${path}/confirm`, { version: 2 })).rejects.toThrow('version');
-    await expect(confirm(await admin.grant('stranger', manageServices))).rejects.toThrow('not a member');
+    await expect(confirm(await admin.grant('non-member', manageServices))).rejects.toThrow('not a member');
     await confirm(bob);
     expect([await canRead(service), await canRead(await logInAsThief(admin))]).toEqual([false, true]);
     expect(await operator.readStatus(id)).toMatchObject({ suspended_services: [], review: { total: 0 } });

@@ -21,7 +21,7 @@ const lastStandardSignal = 31;
 /**
  * Parses the launcher's record. Without a launcher, the command inherits only this process's variables.
  *
- * @param warn - Is told about each variable that cannot be passed on as it is.
+ * @param warn - Called for each variable that cannot be passed on as it is.
  */
 export function parseInheritance(own: Environment, warn: (message: string) => void): Inheritance {
   const get = (name: string): string => own[`LOCKSTEP_LAUNCH_${name}`] ?? '';

@@ -46,7 +46,7 @@ export function startService(context: AgentContext, options: ServiceOptions): Wo
   return new RunningService(context, options);
 }
 
-/** All that the cluster has told about a service. */
+/** The cluster's description of a service. */
 interface ServiceState {
   readonly definition: Definition;
   /** How the host mints the service's SVIDs. A pod mints its own. */

@@ -55,7 +55,7 @@ async function finishFirstRotation(call: Call, role: StaticRole): Promise<Decisi
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
     return {
       facts: [{ type: 'staticRoleDeleted', name, isRejected: call.factVersion >= 6 }],
-      ignoresConflicts: 'the client is told that the role was not created',
+      ignoresConflicts: 'the response says that the role was not created',
       refusal,
       reply: {},
     };

@@ -128,7 +128,7 @@ function readEdits(
   return { ...edits, restrictions: { ...restrictions, ...edits.restrictions } };
 }
 
-/** A reference of an older build has no baseline. Only restrictions can then be told from a change of the definition. */
+/** A reference of an older build has no baseline. Only restrictions can then be distinguished from a changed definition. */
 export function findStoredEdits(
   { copyJson }: DerivedReference,
   stored: JsonObject | undefined,
