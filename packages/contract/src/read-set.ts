@@ -88,7 +88,7 @@ function isPlainRead({ facts = [], login, lease, effect, builtIn, isUntracked }:
  */
 export function ignoreConflicts<S extends Pick<ReadableState, 'get'>>(state: S, _reason: string): S | ReadableState {
   if (state instanceof TrackedState) return state.source;
-  return isDerived(state) ? state.derive(ignoreConflicts(state.base, _reason)) : state;
+  return isDerived(state) ? state.derive(ignoreConflicts(state.base, 'as for the view')) : state;
 }
 
 /**
@@ -98,7 +98,7 @@ export function ignoreConflicts<S extends Pick<ReadableState, 'get'>>(state: S, 
  * @param _reason - Why the decision stays correct if an existing value changes before the commit.
  */
 export function ignoreUpdates(state: ReadableState, _reason: string): ReadableState {
-  if (isDerived(state)) return state.derive(ignoreUpdates(state.base, _reason));
+  if (isDerived(state)) return state.derive(ignoreUpdates(state.base, 'as for the view'));
   if (!(state instanceof TrackedState)) return state;
   const version = (key: string): number => {
     const current = state.source.version(key);
