@@ -52,6 +52,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'test/integration/access/grants.test.ts',
+    because: 'records the calls that a real node creates, and replaces nothing',
+  },
+  {
+    rule: 'mocks',
     path: 'test/integration/namespaces/tenants.fixture.ts',
     because: 'finds the Host of a real node, and replaces nothing',
   },
