@@ -27,7 +27,7 @@ export async function renewLoginToken(
       'failed-precondition',
       'the auth method that issued this token was disabled or does not support renewal',
     );
-  const decision = await mount.engine.renew(runtime.createInternalCall(mount.view, call.now, call.signal, call.from), {
+  const decision = await mount.engine.renew(runtime.createNestedCall(call, mount.view), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),
     expiresMs: token.expiresMs,

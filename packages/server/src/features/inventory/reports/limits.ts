@@ -23,5 +23,5 @@ export const overlayBytesMax: number = 32 * 1024 * 1024;
 export const reportLengthMax: number = 8 * 1024 * 1024;
 /** Default period of `unused`, unless the record is shorter. */
 export const unusedPeriodMsDefault: number = 90 * 86_400_000;
-/** Age until which an object is new, unless the client chose the period. A monthly job has run by then. */
+/** Age below which an object is too new to be reported as unused, unless the client chose the period. It covers monthly jobs. */
 export const newObjectAgeMsMax: number = 31 * 86_400_000;

@@ -10,7 +10,7 @@ import type { Runtime } from '../../../request/runtime.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { createMountFinder } from '../environment.ts';
-import { NestedRequests } from '../nested-requests.ts';
+import { NestedRequests } from '../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
 
@@ -34,7 +34,7 @@ export function createServiceContext(runtime: Runtime, call: Call, name: string)
   return { runtime, call, scope, service, needs, readRole: (path) => new NestedRequests(runtime, call).read(path) };
 }
 
-/** Returns an internal call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
+/** Returns a nested call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
 export function openMount(
   { runtime, call, scope }: ServiceContext,
   path: string,
@@ -42,7 +42,7 @@ export function openMount(
 ): Call | undefined {
   const mount = findMountByPath(runtime.state(scope.mounts.system), path);
   if (mount?.view.path !== path || kinds?.includes(mount.kind) === false) return undefined;
-  return runtime.createInternalCall(mount.view, call.now, call.signal);
+  return runtime.createNestedCall(call, mount.view);
 }
 
 /** Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed. */

@@ -1,0 +1,220 @@
+// The only way to call a route's handler from another handler. The client's identity, links, address, signal and deadline
+// carry over. With the server's authority no policy applies, so the feature must authorize what it reveals or changes.
+import type { Call, EncodedDecision, Expectation, Operation, EngineRoute } from '@lockstep/contract/engine';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import { LogIndex, type MountId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { readCounter } from '@lockstep/contract/counter';
+import { expectBelow } from '@lockstep/contract/read-set';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { mountsKey } from '@lockstep/engine-system/keys';
+import { buildEventFacts } from '../apply/event-facts.ts';
+import type { Runtime } from './runtime.ts';
+import type { ResolvedMount } from './resolution.ts';
+import { resolveMount } from './resolve-mount.ts';
+import { getCallScope, type Scope } from './scope.ts';
+import { StateOverlay } from '@lockstep/contract/state-overlay';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import { handleRequest } from './pipeline/handle-request.ts';
+import type { EngineRunner } from './runtime-interfaces.ts';
+
+/** A route of a mount, with the parameters from its path. */
+interface NestedTarget {
+  readonly mount: ResolvedMount;
+  readonly route: EngineRoute;
+  readonly parameters: { readonly [name: string]: string };
+}
+
+type NestedRequest = NestedTarget & { readonly data?: JsonObject; readonly overlay?: StateOverlay };
+
+/** The call of a client's request, or a background job, which has no client and may only read. */
+export type Requester = Call | { readonly job: Pick<Call, 'now' | 'signal'> };
+
+/** Finds the route that serves an API path of a namespace. */
+export function findTarget(
+  runtime: EngineRunner,
+  scope: Scope,
+  operation: Operation,
+  path: string,
+): NestedTarget | undefined {
+  const mount = resolveMount(runtime, scope, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  return mount === undefined || found?.kind !== 'found' ? undefined : { mount, ...found.match };
+}
+
+/** Sends a request through the pipeline with the client's token. It has its own ACL check, audit lines and transaction. */
+export function sendAsClient(
+  runtime: Runtime,
+  client: Call,
+  request: Pick<ApiRequest, 'operation' | 'namespace' | 'path' | 'data' | 'deadlineMs'>,
+): Promise<ApiResponse> {
+  return handleRequest(runtime, {
+    ...request,
+    ...describeOrigin(client),
+    token: client.presentedToken,
+    transport: client.from?.transport ?? 'http',
+    idempotencyKey: undefined,
+    wrapTtl: undefined,
+    deadlineMs: Math.min(request.deadlineMs ?? Infinity, client.deadline - performance.now()),
+    signal: client.signal,
+  });
+}
+
+/** Runs a read or list route without an ACL check. Returns undefined if the object does not exist. */
+export async function readAsServer(
+  runtime: EngineRunner,
+  requester: Requester,
+  request: NestedRequest,
+): Promise<JsonObject | undefined> {
+  try {
+    const { reply } = await runHandler(runtime, requester, request);
+    return typeof reply === 'function' ? undefined : reply.data;
+  } catch (error) {
+    if (error instanceof LockstepError && error.code === 'not-found') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Runs a write or delete route without an ACL check, and applies its facts to a step of the overlay. Commits nothing. The
+ * route must neither issue a lease or token, nor change an external system.
+ */
+export async function previewAsServer(
+  runtime: EngineRunner,
+  client: Call,
+  request: NestedRequest & { readonly overlay: StateOverlay; readonly step?: number },
+): Promise<EncodedDecision> {
+  const decision = await runHandler(runtime, client, request);
+  const { view, engine } = request.mount;
+  const state = request.overlay.write(view.id, request.step);
+  const at = { index: LogIndex(0), timeMs: client.now, factVersion: client.factVersion };
+  await mapYielding(decision.facts ?? [], (fact) => engine.apply(state, fact, at));
+  return decision;
+}
+
+async function runHandler(
+  runtime: EngineRunner,
+  requester: Requester,
+  { mount: { view }, route, parameters, data = {}, overlay }: NestedRequest,
+): Promise<EncodedDecision> {
+  const call =
+    'job' in requester
+      ? runtime.createInternalCall(view, requester.job.now, requester.job.signal)
+      : runtime.createNestedCall(requester, view);
+  const { values } = parseFields(route.fields, data, parameters);
+  return await route.handle({ ...call, state: overlay?.read(view.id) ?? call.state }, values as never);
+}
+
+/** Returns the audited origin of a nested request. Its `x-correlation-id` is the ID of the client's request. */
+function describeOrigin({ from, random }: Call): Pick<ApiRequest, 'remoteAddress' | 'requestId' | 'headerValues'> {
+  return {
+    remoteAddress: from?.address ?? '',
+    requestId: generateUuid(random),
+    headerValues: (name) => (name === 'x-correlation-id' && from?.requestId !== undefined ? [from.requestId] : []),
+  };
+}
+
+interface Change {
+  readonly operation: Operation;
+  readonly path: string;
+  readonly data: JsonObject;
+  readonly mount: ResolvedMount;
+  readonly reply: JsonObject;
+}
+
+/**
+ * Runs routes with the server's authority, and collects their facts for the transaction of the client's request. Each
+ * handler sees the writes of the earlier ones, and the transaction depends on every key that they read.
+ */
+export class NestedRequests {
+  readonly runtime: Runtime;
+  readonly call: Call;
+  readonly scope: Scope;
+  /** Warnings for the reply of the enclosing request. */
+  readonly warnings: string[] = [];
+  readonly #facts: ParentFact[] = [];
+  readonly #changes: Change[] = [];
+  readonly #overlay: StateOverlay;
+
+  constructor(runtime: Runtime, call: Call) {
+    this.runtime = runtime;
+    this.call = call;
+    this.#overlay = new StateOverlay(runtime);
+    this.scope = getCallScope(call);
+    // The paths must still lead to the same mounts at the commit.
+    runtime.state(this.scope.mounts.system).version(mountsKey);
+  }
+
+  /** The paths that were written or deleted so far. */
+  get changedPaths(): readonly string[] {
+    return this.#changes.map(({ path }) => path);
+  }
+
+  /** Returns the data at an API path, or undefined if the object or its mount does not exist. */
+  async read(path: string): Promise<JsonObject | undefined> {
+    const target = findTarget(this.runtime, this.scope, 'read', path);
+    return target && (await readAsServer(this.runtime, this.call, { ...target, overlay: this.#overlay }));
+  }
+
+  /** Returns the reply's data. The route must neither issue a lease or token, nor change an external system. */
+  write(path: string, data: JsonObject): Promise<JsonObject> {
+    return this.#change('write', path, data);
+  }
+
+  async delete(path: string): Promise<void> {
+    await this.#change('delete', path, {});
+  }
+
+  /** Adds a fact that no handler returned. */
+  record(mount: MountId, fact: Uint8Array): void {
+    this.#facts.push({ mount, factVersion: this.call.factVersion, fact });
+  }
+
+  /**
+   * Audits the changes, and returns the facts for `Decision.parentFacts`. Call it once, when nothing can refuse the request
+   * any more. The lines precede the commit, so that no recorded fact lacks one.
+   */
+  async finish(): Promise<readonly ParentFact[]> {
+    const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {} } = this.call;
+    const audit = async ({ mount, reply, ...request }: Change): Promise<void> => {
+      const lines = this.runtime.audit.begin({
+        ...request,
+        scope: this.scope,
+        token: undefined,
+        transport: 'autopilot',
+        ...describeOrigin(this.call),
+      });
+      await lines.request({ caller: { accessor, displayName, policies, entityId }, mount });
+      await lines.response({ data: reply });
+    };
+    await Promise.all(this.#changes.map(audit));
+    return this.#facts;
+  }
+
+  async #change(operation: Operation, path: string, data: JsonObject): Promise<JsonObject> {
+    const target = findTarget(this.runtime, this.scope, operation, path);
+    if (target === undefined) throw new LockstepError('not-found', `no mount serves the path "${path}"`);
+    const decision = await previewAsServer(this.runtime, this.call, { ...target, data, overlay: this.#overlay });
+    const { facts = [], expects = [], events, effect, lease, login, builtIn, refusal } = decision;
+    assert((effect ?? lease ?? login ?? builtIn ?? refusal) === undefined, 'a nested request must only record facts');
+    assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
+    const [{ mount }, reply] = [target, decision.reply.data ?? {}];
+    for (const expect of expects) this.#track(mount.view.id, expect);
+    for (const fact of facts) this.record(mount.view.id, fact);
+    this.#facts.push(...buildEventFacts(mount.view, events, this.call.factVersion));
+    this.#changes.push({ operation, path, data, mount, reply });
+    return reply;
+  }
+
+  /** Adds a stated expectation to the read set, from which the transaction takes its own. */
+  #track(mount: MountId, expect: Expectation): void {
+    const [stored, { key }] = [this.runtime.state(mount), expect];
+    if (expect.kind !== 'below') return void stored.version(key);
+    // Each earlier change of this mount may have raised the counter. Near the limit, the counter must not rise at all.
+    const limit = expect.limit - this.#changes.filter((change) => change.mount.view.id === mount).length;
+    expectBelow(stored, key, Math.min(expect.limit, Math.max(limit, readCounter(stored.get(key)) + 1)));
+  }
+}
