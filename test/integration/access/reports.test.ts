@@ -254,6 +254,24 @@ describe('impact', () => {
     expect((await shop.call('GET', 'identity/entity/name/bob')).status).toBe(404);
   });
 
+  test('reports the callers of each key that a route declares, in its path or its body', async () => {
+    const api = await root.createChild('keys');
+    await api.write('sys/mounts/transit', { type: 'transit' });
+    for (const [name, type] of Object.entries({ wrap: 'rsa-2048', b: 'aes256-gcm96', c: 'ecdsa-p256' }))
+      await api.write(`transit/keys/${name}`, { type, exportable: true, allow_plaintext_backup: true });
+    await api.writePolicy('keys', rule('transit/*', 'read', 'update'));
+    const app = (await api.addWorkload('app', 'keys')).api;
+    const check = async (name: string): Promise<unknown> =>
+      listImpacted(await api.reportImpact(remove(`transit/keys/${name}`)));
+    await app.read('transit/byok-export/wrap/b');
+    for (const name of ['wrap', 'b']) expect.soft(await check(name)).toEqual(['0 denied app transit/byok-export/wrap/b']);
+    expect(await check('c')).toEqual([]);
+    await app.read('transit/backup/c');
+    const peer_public_key = Object((await app.read('transit/keys/c'))['keys'])[1].public_key;
+    await app.write('transit/derive-key/d', { base_key_name: 'c', peer_public_key });
+    expect(await check('c')).toEqual(['0 denied app transit/backup/c', '0 may-be-denied app transit/derive-key/d']);
+  });
+
   test('reports the callers in a deleted namespace', async () => {
     expect(listImpacted(await root.reportImpact(remove('sys/namespaces/shop')))).toEqual(
       expect.arrayContaining(ofReaders('denied')),

@@ -2,6 +2,7 @@ import type { ScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixtu
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { Client } from '../containment/fleet.fixture.ts';
 import { countPoints, createToken, PluginDirectory, runScript, waitForPoint } from './scripted-mounts.fixture.ts';
 
 const directory = new PluginDirectory();
@@ -44,6 +45,25 @@ it('neither issues nor renews a lease that ends within a delayed clock step', as
   node.clockErrorMs = 0;
   await node.data('POST', 'sys/leases/renew', renewal);
   await node.data('POST', 'sys/leases/revoke', renewal);
+});
+
+it('treats an undeclared route of a plugin as unknown, also after a remount', async () => {
+  const root = new Client({ node });
+  await root.ask('sys/mounts/before', { type: 'acme' });
+  await root.ask('before/data/key', { value: 'secret' });
+  await root.ask('sys/auth/approle', { type: 'approle' });
+  await root.ask('sys/policy/reader', { policy: 'path "before/*" { capabilities = ["read", "list"] }' });
+  const thief = await root.enroll('thief', 'reader');
+  for (const path of ['before/data/key', 'before/data?list=true', 'auth/token/lookup-self']) await thief.ask(path);
+  await root.ask('sys/remount', { from: 'before', to: 'after' });
+  expect(await root.contain('entity:thief')).toMatchObject({
+    is_resolved: false,
+    review: { items: [{ path: 'after/data' }, { path: 'after/data/key' }] },
+  });
+  const changes = [{ operation: 'delete', path: 'after/data/key' }];
+  expect(await root.ask('sys/access/impact', { changes }, 'data.unevaluated')).toEqual([
+    { change: 0, reason: expect.stringContaining('not evaluated') },
+  ]);
 });
 
 describe('requests', () => {
