@@ -16,6 +16,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   net: [
     'contract/cidr',
     'contract/errors',
+    'contract/node-environment',
     'contract/outbound-network',
     'contract/outbound-tls',
     'contract/until-aborted',

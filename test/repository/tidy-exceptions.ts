@@ -83,11 +83,6 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'engine-isolation',
-    path: 'packages/auth/src/kubernetes/pod.ts',
-    because: "reads the pod's files only with the node's environment, which a tenant does not have",
-  },
-  {
-    rule: 'engine-isolation',
     path: 'packages/engine-pki/src/acme/challenge-validators.ts',
     because: 'checks the DNS server with call.network, and starts TLS only on a socket from call.network',
   },

@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { beforeEach, expect, it } from 'vitest';
 import { kv } from './engine.ts';
-import { parseRotationIndexKey, rotationIndexPrefix } from './keys.ts';
+import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/contract/rotation-index';
 
 const dayMs = 86_400_000;
 let mount: EngineHarness;

@@ -1,7 +1,8 @@
 // Rotation dates remind an operator to replace a secret. Each mount indexes its secrets by the time at which they are due.
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import type { SecretMetadata, SecretSettings, SecretVersion, ValueOrigin } from './facts.generated.ts';
-import { rotationIndexKey, secretVersionStorageKey } from './keys.ts';
+import { secretVersionStorageKey } from './keys.ts';
+import { rotationIndexKey } from '@lockstep/contract/rotation-index';
 import { versionsComparedPerWriteMax } from './limits.ts';
 import { readMetadata, readSecretSettings } from './records.ts';
 

@@ -4,6 +4,7 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { AppRole, MetadataPair } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId } from './find-role.ts';
+import { formatMetadataAlias } from '../roles/role-name.ts';
 
 /** Returns the alias of a secret ID's logins, or undefined if its metadata lacks the value that the role needs. */
 export function findAliasName(role: AppRole, metadata: readonly MetadataPair[]): string | undefined {
@@ -12,9 +13,6 @@ export function findAliasName(role: AppRole, metadata: readonly MetadataPair[]):
   return /^[\w.@-]{1,128}$/.test(value) ? formatMetadataAlias(role.name, value) : undefined;
 }
 
-export function formatMetadataAlias(roleName: string, value: string): string {
-  return `${roleName.toLowerCase()}/${value}`;
-}
 
 /** Describes the value that {@link findAliasName} needs. */
 export function describeAliasRule({ aliasFromMetadata }: AppRole): string {

@@ -1,6 +1,6 @@
 import type { CredentialStore } from '@lockstep/contract/credential-store';
 import type { Decision, MountView } from '@lockstep/contract/engine';
-import { appendOwnLink, createLink, derivePrincipal } from '@lockstep/contract/provenance';
+import { appendOwnLink, createLink } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { rolePrefix } from '../roles/role-name.ts';
@@ -11,6 +11,7 @@ import { appRoles } from './find-role.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { allSecretIdsPrefix } from './keys.ts';
 import { readSecretId } from './secret-id-record.ts';
+import { deriveSecretIdPrincipal } from '../token/links.ts';
 
 export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
   async *scan(call) {
@@ -40,7 +41,3 @@ export function getSecretIdLinks(mount: MountView, { links, accessor, uid }: Iss
   return appendOwnLink(links, createLink(deriveSecretIdPrincipal(mount, accessor), links.at(-1)?.timeMs ?? 0, [uid]));
 }
 
-/** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
-export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
-  return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
-}

@@ -1,7 +1,6 @@
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import type { KubernetesConfig } from './facts.generated.ts';
+import { getLocalApiServerUrl, readPodFile } from '@lockstep/net/kubernetes-pod';
 
 /** A mount's connection to its API server. A field is undefined if neither the mount nor the pod provides it. */
 export interface ApiServerConnection {
@@ -70,16 +69,4 @@ function isListed(url: string, allowed: readonly string[]): boolean {
   return target.startsWith('https://') && allowed.map(normalize).includes(target);
 }
 
-/** Returns the URL of the pod's own API server, or undefined outside a pod. */
-export function getLocalApiServerUrl(environment: NodeEnvironment): string | undefined {
-  const address = environment['KUBERNETES_SERVICE_HOST'];
-  const port = environment['KUBERNETES_SERVICE_PORT'] ?? '443';
-  return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
-}
 
-/** Reads a service account file. The content is not cached, because Kubernetes rotates the token. */
-export async function readPodFile(environment: NodeEnvironment, name: string): Promise<string | undefined> {
-  const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
-  const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();
-  return text === '' ? undefined : text;
-}

@@ -32,3 +32,8 @@ export const rolePrefix = 'role/';
 export function roleStorageKey(name: string): string {
   return `${rolePrefix}${name.toLowerCase()}`;
 }
+
+export function formatMetadataAlias(roleName: string, value: string): string {
+  return `${roleName.toLowerCase()}/${value}`;
+}
+

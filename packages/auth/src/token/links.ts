@@ -1,13 +1,6 @@
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
-import {
-  appendLinks,
-  appendOwnLink,
-  createLink,
-  derivePrincipal,
-  findLastOfFullSeries,
-  parsePrincipal,
-} from '@lockstep/contract/provenance';
+import { appendLinks, appendOwnLink, createLink, derivePrincipal, findLastOfFullSeries, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { lowercaseAliasName } from '../identity/keys.ts';
 import type { IssuedToken } from './facts.generated.ts';
@@ -89,3 +82,9 @@ export function deriveLoginPathPrincipal(
 function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
   return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
 }
+
+/** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
+export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
+  return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
+}
+

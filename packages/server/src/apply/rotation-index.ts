@@ -1,5 +1,5 @@
 import { emptyValue } from '@lockstep/contract/state';
-import { parseRotationIndexKey, rotationIndexKey, rotationIndexPrefix } from '@lockstep/engine-kv/keys';
+import { parseRotationIndexKey, rotationIndexKey, rotationIndexPrefix } from '@lockstep/contract/rotation-index';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { internalMountId } from '@lockstep/storage/mounts';
 

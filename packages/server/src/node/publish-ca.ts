@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { getLocalApiServerUrl, readPodFile } from '@lockstep/auth/kubernetes/pod';
+import { getLocalApiServerUrl, readPodFile } from '@lockstep/net/kubernetes-pod';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMemberRegion } from '@lockstep/core/regions/regions';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';

@@ -1,6 +1,4 @@
-import { formatMetadataAlias } from '@lockstep/auth/approle/alias-name';
-import { getSecretIdLinks } from '@lockstep/auth/approle/credential-store';
-import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
+import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { findHostAlias, readHost } from '@lockstep/auth/identity/hosts/records';
 import { toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
@@ -24,6 +22,7 @@ import type { GroupRequests } from './group-requests.ts';
 import { enrollmentGraceMs, invitationMembersMax, invitationTtlSeconds } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildRemoval, requireUncontained } from './remove-host.ts';
+import { describeIssuedSecretId } from './secret-ids.ts';
 
 export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
   readonly requests: GroupRequests;
@@ -90,17 +89,13 @@ async function issueSecretId(
   const { role_id } = (await requests.read(`${role}/role-id`)) ?? {};
   const { secret_id } = await requests.write(`${role}/secret-id`, { metadata: { host: name } });
   const facts = await requests.finish();
-  const issued = facts
-    .flatMap((record) => (record.mount === mount.id ? appRoleFacts.decode(record.fact) : []))
-    .find((fact) => fact.type === 'secretIdIssued');
   assert(
-    typeof role_id === 'string' && typeof secret_id === 'string' && issued !== undefined,
+    typeof role_id === 'string' && typeof secret_id === 'string',
     'a secret ID was issued',
   );
-  const links = getSecretIdLinks(mount, issued);
   return {
     credentials: { name, group, role_id, secret_id },
-    secretId: { mount: mount.id, roleUid: issued.uid, secretIdAccessor: issued.accessor, links },
+    secretId: describeIssuedSecretId(mount, facts),
     facts,
   };
 }

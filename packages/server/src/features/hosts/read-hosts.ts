@@ -1,27 +1,19 @@
-import { accessorIndexKey } from '@lockstep/auth/approle/keys';
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
-import {
-  findHostEntityId,
-  groupHostsPrefix,
-  hostPrefix,
-  readHost,
-  readHostReportJson,
-} from '@lockstep/auth/identity/hosts/records';
+import { findHostEntityId, groupHostsPrefix, hostPrefix, readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
 import { isRetirement } from '@lockstep/auth/token/containment/retirements';
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import type { Call } from '@lockstep/contract/engine';
-import { MountId } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { EnrolledHost, HostList, HostReport } from '@lockstep/contract/service-reports';
-import { findMountById } from '@lockstep/engine-system/mount-table';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { getCallScope, getRoutingState, type Scope } from '../../request/scope.ts';
+import { getCallScope, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { getStore } from '../containment/store.ts';
 import { hostSilenceMs } from './limits.ts';
+import { hasSecretId } from './secret-ids.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 type ScopedCall = Pick<Call, 'namespace' | 'now'>;
@@ -99,9 +91,3 @@ function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): Enrol
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }
 
-function hasSecretId(runtime: Reader, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {
-  return (
-    findMountById(getRoutingState(runtime, scope.mounts), mount) !== undefined &&
-    getScanState(runtime, MountId(mount)).get(accessorIndexKey(roleUid, secretIdAccessor)) !== undefined
-  );
-}

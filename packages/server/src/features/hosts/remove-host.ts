@@ -1,5 +1,3 @@
-import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
-import { accessorIndexKey } from '@lockstep/auth/approle/keys';
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { countGroupHosts, findHostAlias, findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
@@ -9,15 +7,15 @@ import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
-import { findMountById, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { listHostPrincipals } from './read-hosts.ts';
+import { buildSecretIdDeletion } from './secret-ids.ts';
 
 interface Removal {
   readonly facts: readonly IdentityFact[];
@@ -109,16 +107,6 @@ function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly Ide
   ];
 }
 
-function buildSecretIdDeletion(runtime: StateReader, call: Call, stored: StoredHost): readonly ParentFact[] {
-  const { roleUid: uid, secretIdAccessor } = stored;
-  const mount = MountId(stored.mount);
-  if (findMountById(getRoutingState(runtime, getCallScope(call).mounts), mount) === undefined) return [];
-  const hash = runtime.state(mount).get(accessorIndexKey(uid, secretIdAccessor));
-  if (hash === undefined) return [];
-  const hashes = [Buffer.from(hash).toString()];
-  const fact = appRoleFacts.encode({ type: 'secretIdsDeleted', uid, hashes, hasMore: false });
-  return [{ mount, factVersion: call.factVersion, fact }];
-}
 
 /** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
 function findUnstoredTtlSecondsMax(runtime: StateReader, call: Call): number {

@@ -1,11 +1,10 @@
 // Finds a principal from whatever an operator has found. The input may be a token, so no error or result repeats it.
-import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
-import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal, deriveSecretIdPrincipal } from '@lockstep/auth/token/links';
 import {
   getTokenNamespace,
   readTokenLinks,

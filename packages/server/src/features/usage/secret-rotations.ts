@@ -5,7 +5,7 @@ import { getMountNamespace, type NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { withWorkBudgetSync, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/engine-kv/keys';
+import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/contract/rotation-index';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';

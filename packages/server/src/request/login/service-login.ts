@@ -1,5 +1,5 @@
 // Keeps the logins of a service apart from all others. See "Identity" in docs/design/services.md.
-import { formatMetadataAlias } from '@lockstep/auth/approle/alias-name';
+import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { type Identity, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';

@@ -19,6 +19,9 @@ import { findServiceAlias } from '../service-entity.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { listCallers } from './instances.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
+import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
+import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
+import { function } from './check-place.ts';
 
 /** What a login of the service would result in. */
 export interface ServiceLogin {
@@ -131,3 +134,23 @@ async function diagnoseIdentity(
     pass(`${rolePath} can mint it, with an issuer that is valid until ${new Date(active.endMs).toISOString()}`)
   );
 }
+
+export async function checkAuthMount(context: ServiceContext): Promise<Finding> {
+  const place = context.service.definition.runs_on;
+  const path = getLoginMount(place);
+  const isKubernetes = 'kubernetes' in place;
+  const [type, ...others] = isKubernetes ? (['kubernetes'] as const) : (['jwt', 'oidc'] as const);
+  const call = openMount(context, path, [type, ...others]);
+  if (call === undefined)
+    return fail(
+      `no ${type} auth method is enabled there`,
+      `an operator must enable it at ${path}, and apply the service again`,
+    );
+  const nextStep = `an operator must write ${path}config`;
+  return await failOnError(nextStep, async () => {
+    if (isKubernetes) await resolveKubernetesCluster(call);
+    else if (findJwtConfig(call) === undefined) return fail('the auth method is not configured', nextStep);
+    return pass('the auth method is configured; only a login tests that it trusts the issuer');
+  });
+}
+

@@ -1,13 +1,12 @@
 // Checks that something runs where the service is declared, and what the agents there report.
-import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
-import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/places';
-import { openMount, type ServiceContext } from './context.ts';
+import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';
-import { fail, failOnError, type Finding, pass, warn } from './step.ts';
+import { fail, type Finding, pass, warn } from './step.ts';
+import { checkAuthMount } from './check-login.ts';
 
 export async function checkPlace(
   context: ServiceContext,
@@ -24,24 +23,6 @@ export async function checkPlace(
   return [{ kind: 'place', subject: place.hosts, ...finding }];
 }
 
-async function checkAuthMount(context: ServiceContext): Promise<Finding> {
-  const place = context.service.definition.runs_on;
-  const path = getLoginMount(place);
-  const isKubernetes = 'kubernetes' in place;
-  const [type, ...others] = isKubernetes ? (['kubernetes'] as const) : (['jwt', 'oidc'] as const);
-  const call = openMount(context, path, [type, ...others]);
-  if (call === undefined)
-    return fail(
-      `no ${type} auth method is enabled there`,
-      `an operator must enable it at ${path}, and apply the service again`,
-    );
-  const nextStep = `an operator must write ${path}config`;
-  return await failOnError(nextStep, async () => {
-    if (isKubernetes) await resolveKubernetesCluster(call);
-    else if (findJwtConfig(call) === undefined) return fail('the auth method is not configured', nextStep);
-    return pass('the auth method is configured; only a login tests that it trusts the issuer');
-  });
-}
 
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
 function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
