@@ -10,6 +10,7 @@ import {
   folderImportRules,
   allowedImports,
   cliFilesAllowedToImportServer,
+  serverFilesThatImportEngines,
   serverLayers,
   dependenciesAllowedInTests,
   foldersWithTypeCycles,
@@ -194,6 +195,16 @@ describe('the server', () => {
 
   it('has no file outside its layers', () => {
     expect([...paths].filter((path) => path.startsWith(source) && !isTestFile(path) && depthOf(path) < 0)).toEqual([]);
+  });
+
+  it('imports individual engines and auth methods only in engines.ts and the listed files', () => {
+    const builtInOrShared =
+      /^packages\/(engine-system\/|auth\/src\/(token|identity|lockout|roles)\/)|\/tools-engine\.ts$/;
+    const importers = internalEdges
+      .filter(({ from }) => from.startsWith(source) && !isTestFile(from))
+      .filter(({ to }) => /^packages\/(engine-|auth\/)/.test(to) && !builtInOrShared.test(to))
+      .map(({ from }) => from.slice(source.length));
+    expect([...new Set(importers)].sort()).toEqual(['engines.ts', ...serverFilesThatImportEngines]);
   });
 
   it('has no import of a higher layer', () => {

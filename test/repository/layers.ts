@@ -271,3 +271,13 @@ export const dependenciesAllowedInScripts: ReadonlySet<string> = new Set(['core-
 
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
 export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);
+
+/** The server's files that import a mountable engine's modules, apart from `engines.ts`. Never add one: extend `EngineSpec`. */
+export const serverFilesThatImportEngines: readonly string[] = [
+  'features/hosts/secret-ids.ts',
+  'features/migration/staged-entries.ts',
+  'features/plugins/plugin-routes.ts',
+  'features/services/certificate-names.ts',
+  'features/services/diagnosis/check-login.ts',
+  'features/services/diagnosis/check-needs.ts',
+];

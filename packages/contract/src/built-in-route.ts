@@ -1,6 +1,7 @@
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
 import { type Call, createRouteFactory, type Decision, type Route, type RouteDefinition } from './engine.ts';
 import type { Fields, FieldValues } from './fields.ts';
+import { type RouteFactory, withShorthands } from './inventory.ts';
 
 /** The result of a built-in route's handler. */
 export interface BuiltInDecision<Fact> extends Decision<Fact> {
@@ -13,17 +14,17 @@ interface BuiltInRouteDefinition<Fact, S extends Fields>
   readonly handle: (call: Call, fields: FieldValues<S>) => BuiltInDecision<Fact> | Promise<BuiltInDecision<Fact>>;
 }
 
+type DefineRoute<Fact> = <S extends Fields>(definition: BuiltInRouteDefinition<Fact, S>) => Route<Fact>;
+
 /** Like {@link createRouteFactory}, for routes that use {@link BuiltInRouteMembers} or return a {@link BuiltInAction}. */
-export function createBuiltInRouteFactory<Fact>(): <S extends Fields>(
-  definition: BuiltInRouteDefinition<Fact, S>,
-) => Route<Fact> {
+export function createBuiltInRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
   const route = createRouteFactory<Fact>();
-  return ({ findSubject, isNamespaced = false, ...definition }) => ({
-    ...route(definition),
+  return withShorthands<DefineRoute<Fact>>((exposes) => ({ findSubject, isNamespaced = false, ...definition }) => ({
+    ...route({ exposes, ...definition }),
     findSubject,
     isNamespaced,
     isBuiltIn: true,
-  });
+  }));
 }
 
 /** Sets {@link BuiltInRouteMembers.isNamespaced} on each route. */

@@ -5,6 +5,11 @@ import type { Link } from './provenance.generated.ts';
 export interface CredentialStore<Result = Decision<Uint8Array>> {
   /** Yields the credentials that are valid now. Use `scanKeys`, which yields to the event loop. */
   readonly scan: (call: Call) => AsyncIterable<StoredCredential>;
+  /** Yields the valid credentials with which clients log in to a role. */
+  readonly scanRole?: (
+    call: Call,
+    role: string,
+  ) => AsyncIterable<{ readonly accessor: string; readonly createdMs: number }>;
   /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
   readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
   /** Returns the certificate with a serial number in lower-case hex, even if it is expired or revoked. */

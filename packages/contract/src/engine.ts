@@ -30,6 +30,7 @@ import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rul
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
 import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
+import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -402,7 +403,7 @@ export interface MountView {
 }
 
 /** An API endpoint of an engine. Create routes with {@link createRouteFactory}. */
-export interface Route<Fact> {
+export interface Route<Fact> extends RouteDeclaration {
   readonly operation: Operation;
   /**
    * Path pattern relative to the mount, such as `issue/:role`. One parameter may have the form `:path*`, which matches
@@ -486,7 +487,7 @@ export interface RouteDefinition<Fact, S extends Fields>
  *
  * @example
  * const route = createRouteFactory<NoteFact>();
- * const writeNote = route({
+ * const writeNote = route.reviewed({
  *   operation: 'write',
  *   path: 'notes/:name',
  *   summary: 'Write a note',
@@ -497,8 +498,8 @@ export interface RouteDefinition<Fact, S extends Fields>
  *   handle: (_call, { name, body }) => ({ facts: [{ type: 'noteWritten', name, body }], reply: {} }),
  * });
  */
-export function createRouteFactory<Fact>(): <S extends Fields>(definition: RouteDefinition<Fact, S>) => Route<Fact> {
-  return (definition) => ({
+export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
+  return withShorthands<DefineRoute<Fact>>((exposes) => (definition) => ({
     operation: definition.operation,
     path: definition.path,
     aliasOf: definition.aliasOf,
@@ -517,9 +518,14 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     isPriority: definition.isPriority ?? false,
     isPathHint: definition.isPathHint ?? false,
     lockExemption: definition.lockExemption,
+    exposes: definition.exposes ?? exposes,
+    uses: definition.uses,
+    issues: definition.issues,
     handle: definition.handle,
-  });
+  }));
 }
+
+type DefineRoute<Fact> = <S extends Fields>(definition: RouteDefinition<Fact, S>) => Route<Fact>;
 
 /** Returns a route, followed by a copy of it at each of `paths`. See {@link Route.aliasOf}. */
 export function withAliases<Fact>(route: Route<Fact>, ...paths: readonly string[]): readonly Route<Fact>[] {
@@ -606,6 +612,7 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   /** Returns the name by which other systems know a lease's credential, such as a database user's name. */
   readonly findLeasedName?: ((payload: Uint8Array, state: ReadableState) => string) | undefined;
   readonly credentials?: CredentialStore<Decision<Fact>> | undefined;
+  readonly inventory?: EngineInventory | undefined;
   readonly gauges?: readonly EngineGauge[];
   /**
    * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it if
@@ -706,6 +713,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
+    inventory: spec.inventory,
     findLeasedName: spec.findLeasedName,
     credentials: credentials && {
       ...credentials,

@@ -47,15 +47,17 @@ export function createImportRoute<Fact, S extends Fields>(definition: {
   readonly path: string;
   /** The ordinary routes that write the same data. See `Route.restrictedBy`. */
   readonly restrictedBy: readonly string[];
+  readonly issues?: Route<Fact>['issues'];
   readonly summary: string;
   readonly fields: S;
   readonly handle: (call: Call, fields: FieldValues<S>) => ImportDecision<Fact> | Promise<ImportDecision<Fact>>;
 }): Route<Fact> {
   const fields: Fields = { ...definition.fields, dry_run: dryRunField };
-  return createRouteFactory<Fact>()({
+  return createRouteFactory<Fact>().reviewed({
     operation: 'write',
     path: `import/${definition.path}`,
     restrictedBy: definition.restrictedBy,
+    issues: definition.issues,
     summary: definition.summary,
     fields,
     needsSudo: true,

@@ -13,4 +13,3 @@ export function parseRotationIndexKey(key: string): { readonly dueMs: number; re
   const end = rotationIndexPrefix.length + timeDigits;
   return { dueMs: Number(key.slice(rotationIndexPrefix.length, end)), path: key.slice(end + 1) };
 }
-

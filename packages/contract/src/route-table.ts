@@ -77,6 +77,16 @@ export class RouteTable<R extends RoutePattern> {
   }
 }
 
+/** Reports whether a route's path pattern can match a folder or a path below it. */
+export function mayMatchBelow(pattern: string, folder: string): boolean {
+  const parts = pattern.split('/');
+  const restIndex = parts.findIndex((part) => part.endsWith('*'));
+  const segments = folder.split('/').filter((segment) => segment !== '');
+  return segments.every(
+    (segment, at) => (restIndex >= 0 && at >= restIndex) || parts[at] === segment || parts[at]?.startsWith(':'),
+  );
+}
+
 function match(
   { segments: pattern, restIndex }: CompiledRoute<unknown>,
   segments: readonly string[],

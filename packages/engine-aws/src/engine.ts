@@ -27,10 +27,10 @@ import { issueUser, renewUser, repeatDeletion, revokeUser } from './iam-users.ts
 import { leasedUserPrefix, orphanScanKey, rolePrefix, rootConfigKey, staticRolePrefix } from './keys.ts';
 import { listNames, nameField } from './names.ts';
 import { scanForOrphans } from './orphans.ts';
-import { findRole, getRootConfig, findStaticRotationMs } from './records.ts';
+import { findRole, getRootConfig, findStaticRotationMs, findStaticRole } from './records.ts';
 import { readRole, roleFields, writeRole } from './roles.ts';
 import { rotateKey } from './rotate-key.ts';
-import { credentialFields, issueSession, revokeSession } from './sessions.ts';
+import { credentialFields, issueSession, revokeSession, findSessionSecondsMax } from './sessions.ts';
 import {
   deleteStaticRole,
   readStaticCredential,
@@ -46,7 +46,13 @@ const awsEngineFactVersion = 9;
 
 const route = createRouteFactory<AwssecretsFact>();
 const named = { name: nameField };
-const issue = { summary: 'Generate an IAM user or a session', fields: credentialFields, handle: issueCredential };
+const issue = {
+  summary: 'Generate an IAM user or a session',
+  fields: credentialFields,
+  uses: { name: { kind: 'engine-role', folder: 'roles/' } },
+  exposes: { kind: 'aws-session', field: 'name', prefix: rolePrefix, findTtlSeconds: findSessionSecondsMax },
+  handle: issueCredential,
+} as const;
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<AwssecretsFact>[] = [
@@ -67,7 +73,7 @@ const routes: readonly Route<AwssecretsFact>[] = [
   route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role', fields: staticRoleFields, form: { noun: 'static role', update: 'merge', common: ['username', 'rotation_period'], actions: [{ title: 'Read the key', method: 'GET', path: 'static-creds/{name}' }, { title: 'Rotate the key', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
   route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
   route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role and its keys', fields: named, handle: deleteStaticRole }),
-  route({ operation: 'read', path: 'static-creds/:name', summary: "Read a static role's current key", fields: named, handle: readStaticCredential }),
+  route({ operation: 'read', path: 'static-creds/:name', uses: { name: { kind: 'engine-role', folder: 'static-roles/' } }, exposes: { kind: 'static-account', field: 'name', prefix: staticRolePrefix }, summary: "Read a static role's current key", fields: named, handle: readStaticCredential }),
   route({ operation: 'write', path: 'rotate-role/:name', summary: "Rotate a static role's key, and delete the user's other keys", fields: named, handle: rotateStaticRole }),
 ];
 
@@ -77,6 +83,14 @@ export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
   description: 'AWS credentials',
   irreplaceableLists: { 'static-roles': 'rotated access keys' },
   facts: awssecretsFacts,
+  inventory: {
+    findRevision: (state, name) => findStaticRole(state, name)?.keys.current?.id,
+    isReplaced: (state, name, revision) => {
+      const { current, previousId } = findStaticRole(state, name)?.keys ?? {};
+      // A scheduled rotation keeps the previous key valid.
+      return current !== undefined && current.id !== revision && previousId !== revision;
+    },
+  },
   standby: {
     ordinaryWrites: ['creds/*'],
     // An attempt does not start unless the standby can take its key.

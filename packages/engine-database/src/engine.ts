@@ -40,6 +40,7 @@ const route = createRouteFactory<DatabaseFact>();
 const issueRoute: Route<DatabaseFact> = route({
   operation: 'read',
   path: 'creds/:name',
+  uses: { name: { kind: 'engine-role', folder: 'roles/' } },
   summary: 'Generate leased database credentials',
   fields: { name: nameField },
   handle: issueCredential,
@@ -49,6 +50,7 @@ const issueRoute: Route<DatabaseFact> = route({
 const tryRoute: Route<DatabaseFact> = route({
   operation: 'write',
   path: 'try/:name/:role',
+  uses: { role: { kind: 'engine-role', folder: 'roles/' } },
   restrictedBy: ['creds/:role'],
   summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
   fields: { name: nameField, role: nameField },
@@ -79,6 +81,18 @@ export const database: Engine = defineEngine<DatabaseFact>({
   description: 'dynamic database credentials',
   irreplaceableLists: { config: 'root passwords', 'static-roles': 'rotated passwords' },
   facts: databaseFacts,
+  inventory: {
+    findRevision: (state, name) => {
+      // A read can return the pending password.
+      const role = findStaticRole(state, name);
+      return (role?.next ?? role?.current)?.rotation.toString();
+    },
+    isReplaced: (state, name, revision) => {
+      const role = findStaticRole(state, name);
+      // Rotations alternate between a role's two accounts.
+      return (role?.current?.rotation ?? 0) >= Number(revision) + (role?.secondUsername === '' ? 1 : 2);
+    },
+  },
   standby: {
     ordinaryWrites: ['reset/*', 'try/*'],
     keyFacts: {

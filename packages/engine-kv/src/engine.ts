@@ -36,6 +36,7 @@ import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetad
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { patchSecret, writeSecret } from './write-secret.ts';
+import { disclosesSecret, inventory } from './inventory.ts';
 
 const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
@@ -72,6 +73,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'read',
     path: 'data/:path*',
+    ...disclosesSecret('data/'),
     summary: 'Read a version of a secret',
     fields: { path: pathField, version },
     handle: readSecret,
@@ -255,6 +257,7 @@ export const kv: Engine = defineEngine<KvFact>({
   // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
   irreplaceableLists: { '': 'secrets', metadata: 'secrets' },
   facts: kvFacts,
+  inventory,
   standby: { ordinaryWrites: ['*'] },
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],

@@ -1,24 +1,25 @@
 // Describes the secrets of a KV mount of either version to the server's reports, without their data.
 import { listPage } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { Author } from './facts.generated.ts';
 import { metadataPrefix } from './keys.ts';
 import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
+import type { EngineInventory, RouteDeclaration, SecretSummary } from '@lockstep/contract/inventory';
+import { fingerprintValues, hasOnlyNewValues, isRetained } from './value-fingerprint.ts';
 
-/** Times are in milliseconds since the Unix epoch. */
-export interface SecretSummary {
-  /** Creation time. Each write resets it on an unversioned mount. */
-  readonly createdMs: number;
-  /** The current version: 0 if the secret has only metadata, and always 1 on an unversioned mount. */
-  readonly version: number;
-  /** When the current version was written, or 0. With `version`, it identifies a revision, even of a recreated secret. */
-  readonly writtenMs: number;
-  /** Who wrote the current version, if that was recorded. */
-  readonly author: Author | undefined;
-  /** False if the current version is missing, deleted or destroyed. */
-  readonly isReadable: boolean;
+/** Declares the route that reads the data of the secrets below `folder`. */
+export function disclosesSecret(folder: string): RouteDeclaration {
+  return {
+    uses: { path: { kind: 'secret', folder } },
+    exposes: { kind: 'secret', field: 'path', prefix: metadataPrefix },
+  };
 }
+
+export const inventory: EngineInventory = {
+  findRevision: fingerprintValues,
+  isReplaced: hasOnlyNewValues,
+  secrets: { findSummary: findSecretSummary, iterateNames: iterateSecretNames, isRetained },
+};
 
 /** Returns the summary of the secret `name`, which is relative to the mount, or undefined if it does not exist. */
 export function findSecretSummary(state: ReadableState, name: string, nowMs: number): SecretSummary | undefined {

@@ -23,6 +23,3 @@ export function settingsKey(path: string): string {
 export function secretVersionStorageKey(path: string, version: number): string {
   return `data/${version}/${path}`;
 }
-
-
-

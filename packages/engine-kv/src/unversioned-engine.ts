@@ -15,6 +15,7 @@ import { buildRecursiveListReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
+import { disclosesSecret, inventory } from './inventory.ts';
 
 const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
@@ -53,13 +54,21 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   isWorkerSafe: true,
   irreplaceableLists: { '': 'secrets' },
   facts: kvFacts,
+  inventory,
   standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
   // overwrite the secret's version history.
   dependsOnOptions: true,
   routes: [
-    route({ operation: 'read', path: ':path*', summary: 'Read a secret', fields, handle: readSecret }),
+    route({
+      operation: 'read',
+      path: ':path*',
+      ...disclosesSecret(''),
+      summary: 'Read a secret',
+      fields,
+      handle: readSecret,
+    }),
     route({
       operation: 'write',
       path: ':path*',

@@ -33,7 +33,7 @@ export function hasOnlyNewValues(state: ReadableState, name: string, fingerprint
 }
 
 /** Reports whether a secret still has the data that a read returned. */
-export function isRetained(state: ReadableState, name: string, read: SecretRevision): boolean {
+export function isRetained(state: ReadableState, name: string, read: Omit<SecretRevision, 'stateVersion'>): boolean {
   const found = readMetadata(state, name)?.versions.find(({ version }) => version === read.version);
   return found?.createdMs === read.writtenMs && !found.isDestroyed;
 }

@@ -77,6 +77,7 @@ import { scanExpiringCertificates } from './events/scan-expiry.ts';
 import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/expected-issuer.ts';
 import { vaultFields } from './vault-fields.ts';
 import { certificateStore } from './certificates/credential-store.ts';
+import { issuesWithRole } from './inventory.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -93,18 +94,18 @@ const serial = textField({
 
 // biome-ignore format: a table, one row for each route
 const issuanceRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'issue/:role', summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerRefFields }, onRepeat: 'supersede', handle: withIssuerRefMismatchCheck(issueCertificate) }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', restrictedBy: ['issue/:role'], summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
-  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a CSR', fields: { ...signFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signCsr) }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', restrictedBy: ['sign/:role'], summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),
-  route({ operation: 'write', path: 'sign-verbatim', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
-  route({ operation: 'write', path: 'sign-verbatim/:role', summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', restrictedBy: ['sign-verbatim'], summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', restrictedBy: ['sign-verbatim/:role'], summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
-  route({ operation: 'write', path: 'issue-many/:role', restrictedBy: ['issue/:role'], summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueCertificateBatch }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', restrictedBy: ['issue/:role', 'issue-many/:role', 'issuer/:issuer_ref/issue/:role'], summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificateBatch }),
-  route({ operation: 'write', path: 'sign-many/:role', restrictedBy: ['sign/:role'], summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signCsrBatch }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', restrictedBy: ['sign/:role', 'sign-many/:role', 'issuer/:issuer_ref/sign/:role'], summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signCsrBatch }),
+  route({ operation: 'write', path: 'issue/:role', ...issuesWithRole, summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerRefFields }, onRepeat: 'supersede', handle: withIssuerRefMismatchCheck(issueCertificate) }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', ...issuesWithRole, restrictedBy: ['issue/:role'], summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
+  route({ operation: 'write', path: 'sign/:role', ...issuesWithRole, summary: 'Sign a CSR', fields: { ...signFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signCsr) }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', ...issuesWithRole, restrictedBy: ['sign/:role'], summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),
+  route({ operation: 'write', path: 'sign-verbatim', issues: 'certificate', summary: 'Sign a CSR verbatim', fields: { ...signVerbatimFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
+  route({ operation: 'write', path: 'sign-verbatim/:role', ...issuesWithRole, summary: 'Sign a CSR verbatim with a role\'s validity and issuer', fields: { ...signVerbatimFields, ...rolePathFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signVerbatim) }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim', issues: 'certificate', restrictedBy: ['sign-verbatim'], summary: 'Sign a CSR verbatim with a specific issuer', fields: { ...signVerbatimFields, ...issuerPathFields }, handle: signVerbatim }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-verbatim/:role', ...issuesWithRole, restrictedBy: ['sign-verbatim/:role'], summary: 'Sign a CSR verbatim with a specific issuer and role', fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields }, handle: signVerbatim }),
+  route({ operation: 'write', path: 'issue-many/:role', ...issuesWithRole, restrictedBy: ['issue/:role'], summary: 'Generate a batch of keys and certificates', fields: batchIssuanceFields, onRepeat: 'supersede', handle: issueCertificateBatch }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', ...issuesWithRole, restrictedBy: ['issue/:role', 'issue-many/:role', 'issuer/:issuer_ref/issue/:role'], summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificateBatch }),
+  route({ operation: 'write', path: 'sign-many/:role', ...issuesWithRole, restrictedBy: ['sign/:role'], summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signCsrBatch }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', ...issuesWithRole, restrictedBy: ['sign/:role', 'sign-many/:role', 'issuer/:issuer_ref/sign/:role'], summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signCsrBatch }),
   route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, isPriority: true, lockExemption: 'revocation', handle: revokeCertificate }),
   route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, isPriority: true, lockExemption: 'revocation', handle: revokeWithKey }),
 ];
@@ -138,10 +139,10 @@ const caRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuers/import/cert', aliasOf: 'intermediate/set-signed', summary: 'Import CA certificates', fields: pemBundleFields, handle: importCertificates }),
   route({ operation: 'write', path: 'issuers/import/bundle', aliasOf: 'config/ca', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
   route({ operation: 'write', path: 'config/ca', summary: 'Import CA certificates and keys', fields: pemBundleFields, handle: importBundle }),
-  route({ operation: 'write', path: 'root/sign-intermediate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signIntermediate) }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', restrictedBy: ['root/sign-intermediate'], summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
-  route({ operation: 'write', path: 'root/sign-self-issued', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...expectedIssuerRefFields }, needsSudo: true, handle: withIssuerRefMismatchCheck(signSelfIssued) }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', restrictedBy: ['root/sign-self-issued'], summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(signSelfIssuedFields), needsSudo: true, handle: signSelfIssued }),
+  route({ operation: 'write', path: 'root/sign-intermediate', issues: 'certificate', summary: 'Sign an intermediate CA\'s CSR', fields: { ...signIntermediateFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signIntermediate) }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-intermediate', issues: 'certificate', restrictedBy: ['root/sign-intermediate'], summary: 'Sign an intermediate CA\'s CSR with a specific issuer', fields: withIssuerRef(signIntermediateFields), handle: signIntermediate }),
+  route({ operation: 'write', path: 'root/sign-self-issued', issues: 'certificate', summary: 'Cross-sign a self-issued CA certificate', fields: { ...signSelfIssuedFields, ...expectedIssuerRefFields }, needsSudo: true, handle: withIssuerRefMismatchCheck(signSelfIssued) }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/sign-self-issued', issues: 'certificate', restrictedBy: ['root/sign-self-issued'], summary: 'Cross-sign a self-issued CA certificate with a specific issuer', fields: withIssuerRef(signSelfIssuedFields), needsSudo: true, handle: signSelfIssued }),
   route({ operation: 'read', path: 'ca', summary: 'Read the default issuer\'s certificate in DER', fields: {}, isPublic: true, handle: issuers.readCaDer }),
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),
   route({ operation: 'read', path: 'ca_chain', summary: 'Read the default issuer\'s chain in PEM', fields: {}, isPublic: true, handle: issuers.readCaChain }),

@@ -24,7 +24,7 @@ import {
 import { federationKey, federationPrefix, issuersKey, roleKey, rolePrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
 import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
-import { readRole, roleFields, roleNameFields, writeRole } from './roles.ts';
+import { readRole, roleFields, roleNameFields, writeRole, findRole } from './roles.ts';
 import {
   listIssuerDetails,
   readRotation,
@@ -42,8 +42,18 @@ import {
   withBundleEvent,
 } from './trust-bundle.ts';
 import { changesSigningIssuers, requireIssuers } from './records.ts';
+import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<SpiffeFact>();
+
+function issuesSvid(kind: 'x509-svid' | 'jwt-svid'): RouteDeclaration {
+  const findTtlSeconds: Exposure['findTtlSeconds'] = (state, name) => {
+    const { jwtTtlSeconds = 0, ttlSeconds = 0 } = findRole(state, name) ?? {};
+    return (kind === 'jwt-svid' && jwtTtlSeconds) || ttlSeconds;
+  };
+  const exposes = { kind, field: 'name', prefix: rolePrefix, findTtlSeconds };
+  return { uses: { name: { kind: 'engine-role', folder: 'role/' } }, issues: 'svid', exposes };
+}
 
 const createListRoute = (path: string, prefix: string, summary: string): Route<SpiffeFact> =>
   route({
@@ -62,8 +72,8 @@ const routes: readonly Route<SpiffeFact>[] = [
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: roleNameFields, handle: readRole }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: roleNameFields, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
-  route({ operation: 'write', path: 'role/:name/mintx509', summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, handle: mintX509 }),
-  route({ operation: 'write', path: 'role/:name/mintjwt', summary: 'Mint a JWT-SVID', fields: mintJwtFields, allowedWhenDiskFull: true, handle: mintJwt }),
+  route({ operation: 'write', path: 'role/:name/mintx509', ...issuesSvid('x509-svid'), summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, handle: mintX509 }),
+  route({ operation: 'write', path: 'role/:name/mintjwt', ...issuesSvid('jwt-svid'), summary: 'Mint a JWT-SVID', fields: mintJwtFields, allowedWhenDiskFull: true, handle: mintJwt }),
   route({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
   route({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),
   route({ operation: 'read', path: 'trust_bundle/map', summary: 'Read the bundles of this trust domain and the federated ones', fields: {}, handle: readBundleMap }),

@@ -32,8 +32,18 @@ import { revokeOtp, findRolesByAddress, generateOtp, listRoleNames, verifyOtp } 
 import { readIssuers, readRole, readZeroAddressRoles } from './records.ts';
 import { issueFields, generateAndSignKey, signFields, signKey } from './sign-key.ts';
 import { deleteRole, roleFields, roleNameField, formatRole, writeRole } from './write-role.ts';
+import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
+import { rolePrefix } from './keys.ts';
 
 const route = createRouteFactory<SshFact>();
+
+const uses = { role: { kind: 'engine-role', folder: 'roles/' } } as const;
+const sshCertificate: Exposure = {
+  kind: 'ssh-certificate',
+  field: 'role',
+  prefix: rolePrefix,
+  findTtlSeconds: (state, name) => readRole(state, name)?.maxTtlSeconds ?? unknownTtl,
+};
 const reference = { issuer_ref: issuerRefField };
 const ip = textField({ description: 'Address of the server', default: '' });
 
@@ -200,10 +210,20 @@ const roles: readonly Route<SshFact>[] = [
 ];
 
 const certificates: readonly Route<SshFact>[] = [
-  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a public key', fields: signFields, handle: signKey }),
+  route({
+    operation: 'write',
+    path: 'sign/:role',
+    uses,
+    exposes: sshCertificate,
+    summary: 'Sign a public key',
+    fields: signFields,
+    handle: signKey,
+  }),
   route({
     operation: 'write',
     path: 'issue/:role',
+    uses,
+    exposes: sshCertificate,
     summary: 'Generate a key pair and sign its public key',
     fields: issueFields,
     handle: generateAndSignKey,
@@ -214,6 +234,7 @@ const passwords: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'creds/:role',
+    uses,
     summary: 'Generate a one-time password',
     fields: {
       role: roleNameField,

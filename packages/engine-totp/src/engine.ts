@@ -69,6 +69,7 @@ export const totp: Engine = defineEngine<TotpFact>({
     route({
       operation: 'read',
       path: 'code/:name',
+      uses: { name: { kind: 'key', folder: 'keys/' } },
       summary: 'Generate the current code',
       fields: name,
       handle: generateCurrentCode,
@@ -76,6 +77,7 @@ export const totp: Engine = defineEngine<TotpFact>({
     route({
       operation: 'write',
       path: 'code/:name',
+      uses: { name: { kind: 'key', folder: 'keys/' } },
       summary: 'Validate a code',
       fields: { ...name, code: secretField(textField({ description: 'Code to validate', default: '' })) },
       // Validate a retried request again. Replaying the cached response would accept a one-time password twice.

@@ -21,6 +21,7 @@ import {
   requireUsableKey,
   selectEncryptionVersion,
 } from './usable-key.ts';
+import { transitKey } from './inventory.ts';
 
 const route = createRouteFactory<TransitFact>();
 const keyFields = { name: keyNameField, version: keyVersionField };
@@ -29,6 +30,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'keys/:name/csr',
+    uses: { name: transitKey },
     summary: 'Create a certificate request for a key',
     fields: {
       ...keyFields,

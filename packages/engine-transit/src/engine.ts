@@ -50,6 +50,7 @@ import { sign, signFields } from './sign.ts';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
 import { vaultFields } from './vault-fields.ts';
+import { inventory, keyMaterial, transitKey } from './inventory.ts';
 
 const route = createRouteFactory<TransitFact>();
 
@@ -206,6 +207,7 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'derive-key/:name',
+    uses: { base_key_name: transitKey },
     summary: 'Create a symmetric key by ECDH',
     fields: deriveKeyFields,
     handle: deriveKey,
@@ -214,6 +216,8 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     route({
       operation: 'read',
       path: 'export/:type/:name',
+      uses: { name: transitKey },
+      exposes: keyMaterial,
       summary: 'Export a key',
       fields: exportFields,
       handle: exportKey,
@@ -224,6 +228,8 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     route({
       operation: 'read',
       path: 'byok-export/:destination/:source',
+      uses: { source: transitKey, destination: transitKey },
+      exposes: { ...keyMaterial, field: 'source' },
       summary: 'Export a wrapped key for import into another cluster',
       fields: byokExportFields,
       handle: exportWrappedKey,
@@ -233,6 +239,8 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'backup/:name',
+    uses: { name: transitKey },
+    exposes: keyMaterial,
     summary: 'Back up a key in plaintext',
     fields: { name: keyNameField },
     handle: backupKey,
@@ -254,16 +262,25 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'encrypt/:name',
+    uses: { name: transitKey },
     summary: 'Encrypt data, creating the key if it does not exist',
     fields: encryptFields,
     // Report whether the key exists, so that a caller needs the `create` capability to create one implicitly.
     exists: (call, { name }) => readKeySettings(call.state, name) !== undefined,
     handle: encrypt,
   }),
-  route({ operation: 'write', path: 'decrypt/:name', summary: 'Decrypt', fields: decryptFields, handle: decrypt }),
+  route({
+    operation: 'write',
+    path: 'decrypt/:name',
+    uses: { name: transitKey },
+    summary: 'Decrypt',
+    fields: decryptFields,
+    handle: decrypt,
+  }),
   route({
     operation: 'write',
     path: 'rewrap/:name',
+    uses: { name: transitKey },
     summary: 'Re-encrypt a ciphertext with the latest key version',
     fields: rewrapFields,
     handle: rewrap,
@@ -271,17 +288,26 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'datakey/:plaintext/:name',
+    uses: { name: transitKey },
     summary: 'Generate a data key for envelope encryption',
     fields: dataKeyFields,
     handle: generateDataKey,
   }),
   ...withAlgorithm(
-    route({ operation: 'write', path: 'sign/:name', summary: 'Sign', fields: signFields, handle: sign }),
+    route({
+      operation: 'write',
+      path: 'sign/:name',
+      uses: { name: transitKey },
+      summary: 'Sign',
+      fields: signFields,
+      handle: sign,
+    }),
   ),
   ...withAlgorithm(
     route({
       operation: 'write',
       path: 'verify/:name',
+      uses: { name: transitKey },
       summary: 'Verify a signature or an HMAC',
       fields: verifyFields,
       handle: verify,
@@ -291,6 +317,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     route({
       operation: 'write',
       path: 'hmac/:name',
+      uses: { name: transitKey },
       summary: 'Generate an HMAC',
       fields: hmacRequestFields,
       handle: generateHmac,
@@ -321,6 +348,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'key versions' },
   facts: transitFacts,
+  inventory,
   standby: {
     // biome-ignore format: a list of globs
     ordinaryWrites: ['encrypt/*', 'decrypt/*', 'rewrap/*', 'datakey/*', 'sign/*', 'verify/*', 'hmac/*', 'hash', 'random', '*/csr'],

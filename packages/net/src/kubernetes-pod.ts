@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { function } from '@lockstep/auth/kubernetes/pod';
 
 /** Returns the URL of the pod's own API server, or undefined outside a pod. */
 export function getLocalApiServerUrl(environment: NodeEnvironment): string | undefined {

@@ -264,10 +264,11 @@ describe('impact', () => {
     const check = async (name: string): Promise<unknown> =>
       listImpacted(await api.reportImpact(remove(`transit/keys/${name}`)));
     await app.read('transit/byok-export/wrap/b');
-    for (const name of ['wrap', 'b']) expect.soft(await check(name)).toEqual(['0 denied app transit/byok-export/wrap/b']);
+    for (const name of ['wrap', 'b'])
+      expect.soft(await check(name)).toEqual(['0 denied app transit/byok-export/wrap/b']);
     expect(await check('c')).toEqual([]);
     await app.read('transit/backup/c');
-    const peer_public_key = Object((await app.read('transit/keys/c'))['keys'])[1].public_key;
+    const peer_public_key = Object(await app.read('transit/keys/c')).keys[1].public_key;
     await app.write('transit/derive-key/d', { base_key_name: 'c', peer_public_key });
     expect(await check('c')).toEqual(['0 denied app transit/backup/c', '0 may-be-denied app transit/derive-key/d']);
   });

@@ -1,7 +1,9 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import { exposuresByEngine, needsReview } from '@lockstep/server/request/inventory/exposures';
+import { findExposed, listUsedRoutes } from '@lockstep/server/request/inventory/used-routes';
+import { rootScope } from '@lockstep/server/request/scope';
+import { createRouteFactory } from '@lockstep/contract/engine';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -59,72 +61,74 @@ describe('routes that return a credential', () => {
     [/^pki\/.*new-eab$/, {}],
     [/^ssh\/creds\//, { ip: '127.0.0.1' }],
   ];
-  /** The pipeline adds the links of logins, leases and wrapping tokens. An ACME account has those of its binding. */
-  const inherited =
-    /^(auth\/\w+\/(login|oidc\/)|identity\/oidc\/provider\/:name\/token$|sys\/(wrapping\/|mfa\/validate|console\/session)|database\/creds\/|pki\/(.*\/)?acme\/)/;
   /** These return a credential without links, and the status lists their path for review. */
   const reviewed =
     /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/(cluster\/invite$|hosts\/.*\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$))/;
-  /** A code expires within minutes, and a cubbyhole ends with its token. No token authorizes the routes below `sys/`. */
-  const exceptions = /^(totp\/code\/|cubbyhole\/|sys\/(init|break-glass|cluster\/(admit|gather))$)/;
-  /** The routes of each mount that return no credential. `*` stands for one or more segments. */
-  const harmless = {
-    'auth/approle': 'role/: role/:/(local-secret-ids|policies|period|token-.*|bind-secret-id|secret-id[-/].*) tidy/*',
-    'auth/(aws|cert|jwt|kubernetes|ldap|oidc|spiffe|userpass)':
-      'config(/*)? (role|certs|crls|groups)/: users/* import/*',
-    'auth/github': 'config map/*',
-    'auth/token': '(lookup|renew|revoke).* roles/: tidy',
-    aws: 'config/* (roles|static-roles|rotate-role)/:',
-    database: '(config|reset|rotate-root|rotate-role|roles|static-roles)/: try/* import/*',
-    identity:
-      '(entity|group|alias|lookup|persona).* (import|mfa)/* oidc/(config|introspect|(key|role|.well-known)/*) oidc/(assignment|scope|provider)/: oidc/provider/:/(userinfo|verify-redirect|.well-known/*)',
-    kv: '(subkeys|delete|undelete|destroy|import|metadata)/: config :',
-    pki: '(ca|cert|crl|ocsp|revoke|rotation|tidy|trust-bundle).* (config|import)/* (cel/roles|roles|key|delegations)/: keys/import root/replace intermediate/set-signed issuer/:(/(json|pem|der|p7c|crl.*|revoke|resign-crls|sign-revocation-list))?',
-    spiffe: 'config (role|federation)/: (trust_bundle|.well-known)/* rotation.*',
-    ssh: '(config|import)/* issuers/import (roles|issuer)/: .*public_key verify lookup',
-    transit:
-      '(keys|import|config)/* (derive-key|encrypt|rewrap|verify)/: wrapping_key restore hash random cache-config',
-    sys: 'health hosts leader metrics host-info key-status login-failures rotate seal seal-status unseal step-down overdue-rotations time/(accept|rewind) (diagnostics|loggers|monitor|seals|access|audit.*|auth|capabilities.*|config|containment|decode-token|events|external-keys|forwarding|ha-status|import|internal|leases|locked-users|mount-conditions|mounts|namespaces|plugins|policies|policy|quotas|regions|rekey/backup|remount|replication|secret-rotations|tools)(/*)?',
-    'sys/service-owners': ':',
-    'sys/hosts': 'self groups/:/remove',
-    'sys/services': ': :/(check|status|confirm)',
-    'sys/cluster': 'members promote demote remove transfer leave upgrade join',
-    'sys/storage/raft': 'autopilot/* bootstrap(/*)? compact configuration join snapshot-force',
-    'sys/(generate-root|rekey|rotate)': 'attempt init verify config root',
-  };
-  const routes = [
+  const allRoutes = [
     ...features.mounts,
     { path: 'sys/', engine: features.nodeRoutes },
     ...registeredEngines.map((engine) => ({
       engine,
       path: `${engine.class === 'auth' ? 'auth/' : ''}${engine.kind}/`,
     })),
-  ].flatMap(({ path: mount, engine }) =>
-    engine.routes
-      .filter(({ operation, path, aliasOf }) => ['read', 'write'].includes(operation) && (aliasOf ?? path) === path)
-      .map(({ path, operation }) => ({ engine: mount.slice(0, -1), operation, path, full: mount + path })),
-  );
+  ].flatMap(({ path: mount, engine }) => engine.routes.map((route) => ({ ...route, full: mount + route.path })));
+  const routes = allRoutes.filter(({ operation, path, aliasOf = path }) => operation === 'write' && aliasOf === path);
+  const listRoutes = (matches: (route: (typeof allRoutes)[number]) => boolean): readonly string[] =>
+    allRoutes.filter(matches).map(({ operation, full }) => `${operation} ${full}`);
 
-  // If this fails, pass on the links (docs/design/containment.md) and add the route above, or list it as harmless.
-  test('every route passes on its origin, is listed in the status, or is a known exception', () => {
-    const expand = (words: string): string =>
-      words.replaceAll(':', ':[^/]+').replaceAll('/*', '/.+').replaceAll(' ', '|');
-    const known = [...linked.map(([pattern]) => pattern), inherited, exceptions];
-    known.push(...Object.entries(harmless).map(([mount, words]) => new RegExp(`^${mount}/(${expand(words)})$`)));
-    const unknown = routes.filter(({ engine, operation, path, full }) => {
-      if (reviewed.test(full) && engine === 'sys') return !needsReview('', full, operation);
-      if (reviewed.test(full)) return !needsReview(engine, path, 'update');
-      return (
-        !known.some((pattern) => pattern.test(full)) &&
-        !exposuresByEngine[engine]?.some(({ pattern }) => pattern.test(path))
-      );
-    });
-    expect(unknown.map(({ full }) => full)).toEqual([]);
+  // If this fails, see "Declare what a route uses and exposes" in docs/design/add-an-engine.md.
+  test('every built-in route has a declaration that names its own fields', () => {
+    expect(listRoutes(({ exposes }) => exposes === undefined)).toEqual([]);
+    expect(listRoutes(({ uses = {}, fields }) => Object.keys(uses).some((name) => !(name in fields)))).toEqual([]);
+    expect(
+      listRoutes(({ exposes, path }) => typeof exposes === 'object' && !path.includes(`:${exposes.field}`)),
+    ).toEqual([]);
   });
 
-  test('a read of a forwarded mount is listed for review', () => {
-    const paths = ['legacy/data/key', 'system/key', 'sys/mounts', 'auth/token/lookup-self', 'cubbyhole/key'];
-    expect(paths.filter((path) => needsReview('', path, 'read'))).toEqual(['legacy/data/key', 'system/key']);
+  test('every route that issues a credential passes on its origin, or is listed in the status', () => {
+    const unlisted = routes.filter(
+      ({ exposes, issues, full }) => exposes === 'nothing' && (issues !== undefined || reviewed.test(full)),
+    );
+    expect(unlisted.filter(({ full }) => !linked.some(([pattern]) => pattern.test(full)))).toEqual([]);
+  });
+
+  test.each(['read', 'list', 'write'] as const)('a new %s route without a declaration needs a review', (operation) => {
+    const route = createRouteFactory()({
+      operation,
+      path: 'new',
+      summary: '',
+      fields: {},
+      handle: () => ({ reply: {} }),
+    });
+    expect(findExposed({ route, parameters: {} })).toBe('review');
+  });
+
+  // A final slash marks a merged use. No mount has the first four paths, as if they were forwarded.
+  test.each([
+    ['read', true, 'legacy/data/key system/key auth/legacy/role/a/role-id legacy/'],
+    ['read', true, 'sys/storage/raft/snapshot sys/rekey/backup sys/ secret/ secret/old transit/export/hmac-key/a/1'],
+    ['read', false, 'sys/mounts auth/token/lookup-self cubbyhole/key cubbyhole/ transit/export/public-key/a'],
+    ['update', true, 'secret/data/a transit/ auth/token/ auth/token/revoke sys/leases/revoke/database/creds/a/'],
+    [
+      'update',
+      false,
+      'transit/encrypt/ auth/token/renew-self sys/leases/renew/database/creds/a/ sys/renew/a/ sys/hosts/self',
+    ],
+  ] as const)('a use with %s is listed (%s): %s', (capability, isListed, paths) => {
+    for (const path of paths.split(' ')) {
+      const used = listUsedRoutes(observed.runtime(), {
+        scope: rootScope,
+        path,
+        capability,
+        isMerged: path.endsWith('/'),
+      });
+      expect
+        .soft(
+          used.some((one) => findExposed(one) !== 'nothing'),
+          path,
+        )
+        .toBe(isListed);
+    }
   });
 
   test('each stored credential leads to the token that requested it', async () => {

@@ -13,7 +13,6 @@ export function findAliasName(role: AppRole, metadata: readonly MetadataPair[]):
   return /^[\w.@-]{1,128}$/.test(value) ? formatMetadataAlias(role.name, value) : undefined;
 }
 
-
 /** Describes the value that {@link findAliasName} needs. */
 export function describeAliasRule({ aliasFromMetadata }: AppRole): string {
   return `must set "${aliasFromMetadata}" to at most 128 letters, digits, "_", ".", "@" and "-", because of the role's alias_from_metadata`;

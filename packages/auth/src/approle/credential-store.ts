@@ -12,6 +12,7 @@ import { isSecretIdLive } from './find-secret-id.ts';
 import { allSecretIdsPrefix } from './keys.ts';
 import { readSecretId } from './secret-id-record.ts';
 import { deriveSecretIdPrincipal } from '../token/links.ts';
+import { iterateSecretIds } from './list-secret-ids.ts';
 
 export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
   async *scan(call) {
@@ -30,6 +31,7 @@ export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
       yield { kind: 'secret-id', key, id, path: `role/${login.role}`, name: login.role, expiresMs, links, login };
     }
   },
+  scanRole: iterateSecretIds,
   revoke: async ({ state }, keys) => ({
     facts: keys.flatMap((key) => readSecretId(state, key) ?? []).flatMap((one) => destroySecretId(one).facts ?? []),
     reply: {},
@@ -40,4 +42,3 @@ export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
 export function getSecretIdLinks(mount: MountView, { links, accessor, uid }: IssuedSecretId): readonly Link[] {
   return appendOwnLink(links, createLink(deriveSecretIdPrincipal(mount, accessor), links.at(-1)?.timeMs ?? 0, [uid]));
 }
-

@@ -33,6 +33,7 @@ import { secretIdAccessorField, secretIdField, secretIdFields } from './secret-i
 import { writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { secretIdStore } from './credential-store.ts';
+import { inventory } from './inventory.ts';
 
 const route = createRouteFactory<AppRoleFact>();
 const nameFields = { role_name: roleNameField };
@@ -58,8 +59,8 @@ const roles: readonly Route<AppRoleFact>[] = [
 
 // biome-ignore format: a table, one row for each route
 const secretIds: readonly Route<AppRoleFact>[] = [
-  route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', restrictedBy: ['role/:role_name/secret-id'], summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id', issues: 'secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', issues: 'secret-id', restrictedBy: ['role/:role_name/secret-id'], summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).uid), fields) } } }) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
@@ -140,6 +141,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   description: 'Application login with a role ID and secret ID',
   irreplaceableLists: { role: 'role IDs and secret IDs' },
   facts: appRoleFacts,
+  inventory,
   standby: { ordinaryWrites: ['role/:role_name/secret-id', '*/custom-secret-id', '*/lookup', 'tidy/*', 'import/*'] },
   vaultFields: [ignoreVaultFields('secret-id', 'after limit'), aliasMetadataRule],
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],

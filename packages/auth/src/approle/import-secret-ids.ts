@@ -49,6 +49,7 @@ const fields = {
 /** Imports hashed secret IDs. A repeated import can lower a use limit, but never raises one or revives a secret ID. */
 export const importSecretIdsRoute: Route<AppRoleFact> = createImportRoute({
   path: 'secret-ids/:role_name',
+  issues: 'secret-id',
   restrictedBy: ['role/:role_name/secret-id', 'role/:role_name/custom-secret-id'],
   summary: 'Import hashed secret IDs from the storage of another Vault',
   fields,

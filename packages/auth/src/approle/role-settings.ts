@@ -7,6 +7,7 @@ import { appRoles } from './find-role.ts';
 import { readRoleSettings } from './read-role.ts';
 import { roleFields, type AppRoleFieldValues } from './role-fields.ts';
 import { updateRole } from './write-role.ts';
+import { roleIdExposure } from './inventory.ts';
 
 type SettingName = keyof typeof roleFields;
 
@@ -83,7 +84,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
 
 export const roleSettingRoutes: readonly Route<AppRoleFact>[] = [
   // Reading a role does not return its role ID, so a rule on the role does not bind this route.
-  { ...readRoute('role-id', ['role_id']), restrictedBy: [] },
+  { ...readRoute('role-id', ['role_id']), restrictedBy: [], exposes: roleIdExposure },
   writeRoute('role-id', ['role_id']),
   readRoute('local-secret-ids', ['local_secret_ids']),
   ...settings.flatMap(([path, ...names]) =>

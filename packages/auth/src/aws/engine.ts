@@ -27,6 +27,7 @@ import { logIn, loginFields, renewLogin } from './log-in.ts';
 import { awsRoles, formatRole, roleFields, writeRole } from './roles.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
+import { explainOtherAliases } from './other-aliases.ts';
 
 const route = createRouteFactory<AwsFact>();
 const nameFields = { role: roleNameField };
@@ -61,6 +62,7 @@ export const aws: Engine = defineEngine<AwsFact>({
   description: 'Login with AWS IAM credentials',
   irreplaceableLists: {},
   facts: awsFacts,
+  inventory: { explainOtherAliases },
   vaultFields,
   // Credentials of Vault's EC2 method. The audit log records them although the login does not use them.
   secretFields: ['pkcs7', 'identity', 'signature', 'nonce'],

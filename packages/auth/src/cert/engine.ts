@@ -22,6 +22,7 @@ export const cert: Engine = defineEngine<CertFact>({
   description: 'Login with a TLS client certificate',
   irreplaceableLists: { crls: 'revocation lists' },
   facts: certFacts,
+  inventory: { explainOtherAliases: () => undefined },
   vaultFields: [aliasMetadataRule],
   routes: [
     ...configRoutes,

@@ -31,6 +31,7 @@ export const github: Engine = defineEngine<GithubFact>({
   description: 'Login with a GitHub token',
   irreplaceableLists: {},
   facts: githubFacts,
+  inventory: { explainOtherAliases: () => 'a GitHub user can change their user name, which is the alias' },
   vaultFields: [aliasMetadataRule],
   routes,
   apply: applyGithubFact,

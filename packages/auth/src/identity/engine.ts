@@ -1,4 +1,5 @@
 // The identity store, mounted at identity/. It maps logins from all auth methods to entities and groups.
+import { hash } from 'node:crypto';
 import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
@@ -26,6 +27,7 @@ import {
   readGroup,
 } from './read-identity.ts';
 import { formatEntity, formatGroup } from './replies.ts';
+import { findClient } from './provider/records.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const lookupFields = {
@@ -59,6 +61,9 @@ export const identity: Engine = defineEngine<IdentityFact>({
   kind: 'identity',
   description: 'identity store',
   facts: identityFacts,
+  inventory: {
+    findRevision: (state, name) => hash('sha256', findClient(state, name)?.clientSecret.reveal() ?? '', 'base64'),
+  },
   standby: {
     // A promotion ends all of the provider's grants, so their revocations need not wait either.
     ordinaryWrites: ['lookup/*', 'oidc/introspect', 'oidc/provider/*/authorize'],

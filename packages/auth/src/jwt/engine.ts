@@ -23,6 +23,7 @@ import { roleFields } from './role-fields.ts';
 import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
+import type { ReadableState } from '@lockstep/contract/state';
 
 const route = createRouteFactory<JwtFact>();
 const nameFields = { name: roleNameField };
@@ -80,6 +81,7 @@ const common = {
   class: 'auth',
   irreplaceableLists: {},
   facts: jwtFacts,
+  inventory: { explainOtherAliases: (state: ReadableState) => jwtRoles.explainDifference(state, 'userClaim', 'user_claim') },
   vaultFields,
   secretFields: ['auth_url', 'device_code', 'user_code', 'nonce'],
   routes,

@@ -46,6 +46,9 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   description: 'Login with a Kubernetes service account token',
   irreplaceableLists: {},
   facts: kubernetesFacts,
+  inventory: {
+    explainOtherAliases: (state) => kubernetesRoles.explainDifference(state, 'aliasNameSource', 'alias_name_source'),
+  },
   vaultFields: [aliasMetadataRule],
   routes,
   apply: applyKubernetesFact,

@@ -68,5 +68,3 @@ function isListed(url: string, allowed: readonly string[]): boolean {
   const target = normalize(url);
   return target.startsWith('https://') && allowed.map(normalize).includes(target);
 }
-
-

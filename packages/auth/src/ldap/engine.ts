@@ -5,7 +5,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { aliasMetadataRule, notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { failedLoginsPrefix } from '../lockout/failures.ts';
 import { applyLdapFact } from './apply.ts';
-import { readConfig, writeConfig } from './config.ts';
+import { readConfig, writeConfig, findConfig } from './config.ts';
 import { configFields } from './config-fields.ts';
 import { type LdapFact, ldapFacts } from './facts.generated.ts';
 import { ldapFieldLengthMax } from './limits.ts';
@@ -20,6 +20,12 @@ export const ldap: Engine = defineEngine<LdapFact>({
   description: 'Login with LDAP credentials',
   irreplaceableLists: {},
   facts: ldapFacts,
+  inventory: {
+    explainOtherAliases: (state) =>
+      findConfig({ state }).usernameAsAlias
+        ? 'with username_as_alias, each name of a directory entry is an alias'
+        : undefined,
+  },
   vaultFields: [
     aliasMetadataRule,
     rejectVaultFields('config', 'rotation_period rotation_policy rotation_schedule rotation_window', notImplemented),

@@ -36,4 +36,3 @@ export function roleStorageKey(name: string): string {
 export function formatMetadataAlias(roleName: string, value: string): string {
   return `${roleName.toLowerCase()}/${value}`;
 }
-

@@ -32,6 +32,7 @@ export const spiffeAuth: Engine = defineEngine<SpiffeauthFact>({
   description: 'Login with a SPIFFE SVID',
   irreplaceableLists: {},
   facts: spiffeauthFacts,
+  inventory: { explainOtherAliases: () => undefined },
   vaultFields: [aliasMetadataRule],
   routes,
   apply: applySpiffeAuthFact,

@@ -58,6 +58,7 @@ const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
   route({
     operation: 'write',
     path: 'create',
+    issues: 'token',
     summary: "Create a child of the caller's token",
     fields: createTokenFields,
     onRepeat: 'supersede',
@@ -67,6 +68,7 @@ const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
   route({
     operation: 'write',
     path: 'create-orphan',
+    issues: 'token',
     restrictedBy: ['create'],
     summary: 'Create an orphan token',
     fields: createTokenFields,

@@ -1,6 +1,13 @@
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
-import { appendLinks, appendOwnLink, createLink, derivePrincipal, findLastOfFullSeries, parsePrincipal } from '@lockstep/contract/provenance';
+import {
+  appendLinks,
+  appendOwnLink,
+  createLink,
+  derivePrincipal,
+  findLastOfFullSeries,
+  parsePrincipal,
+} from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { lowercaseAliasName } from '../identity/keys.ts';
 import type { IssuedToken } from './facts.generated.ts';
@@ -87,4 +94,3 @@ function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string 
 export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
   return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
 }
-

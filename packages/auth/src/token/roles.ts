@@ -191,6 +191,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
     route({
       operation: 'write',
       path: 'create/:role_name',
+      issues: 'token',
       summary: 'Create a token from a role',
       fields: { ...createTokenFields, role_name: name },
       onRepeat: 'supersede',

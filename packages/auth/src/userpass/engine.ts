@@ -1,4 +1,5 @@
 // Routes of the userpass auth method.
+import { hash } from 'node:crypto';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -22,6 +23,15 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   description: 'Login with a username and password',
   irreplaceableLists: { users: 'passwords' },
   facts: userpassFacts,
+  inventory: {
+    findRevision: (state, name) => hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64'),
+    explainOtherAliases: () => undefined,
+    findLogin: (state, name) => ({
+      name,
+      path: `users/${name.toLowerCase()}`,
+      needsReplacement: users.find(state, name) !== undefined,
+    }),
+  },
   vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [

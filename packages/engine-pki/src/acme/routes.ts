@@ -46,7 +46,7 @@ const createDirectoryRoutes = (prefix: string, pathFields: Fields): readonly Rou
   route({ operation: 'write', path: `${prefix}acme/authorization/:auth_id`, summary: 'Read or deactivate an authorization', fields: { ...pathFields, ...authorization }, isPublic: true, handle: createAccountSignedRequestHandler(({ auth_id }: Signed<AuthorizationPathParams>) => `authorization/${auth_id}`, updateAuthorization) }),
   route({ operation: 'write', path: `${prefix}acme/challenge/:auth_id/:challenge_type`, summary: 'Start validation of a challenge', fields: { ...pathFields, ...challenge }, isPublic: true, handle: createAccountSignedRequestHandler(({ auth_id, challenge_type }: Signed<ChallengePathParams>) => `challenge/${auth_id}/${challenge_type}`, acceptChallenge) }),
   route({ operation: 'write', path: `${prefix}acme/revoke-cert`, summary: 'Revoke a certificate', fields: { ...pathFields, ...jwsFields }, isPublic: true, allowedWhenDiskFull: true, handle: revokeAcmeCertificate }),
-  route({ operation: 'write', path: `${prefix}acme/new-eab`, restrictedBy: [`${prefix.replace('issuer/:issuer_ref/', '')}acme/new-eab`], summary: 'Create an external account binding key', fields: { ...pathFields }, handle: config.createEabKey }),
+  route({ operation: 'write', path: `${prefix}acme/new-eab`, issues: 'certificate', restrictedBy: [`${prefix.replace('issuer/:issuer_ref/', '')}acme/new-eab`], summary: 'Create an external account binding key', fields: { ...pathFields }, handle: config.createEabKey }),
 ];
 
 // biome-ignore format: a table, one row for each route

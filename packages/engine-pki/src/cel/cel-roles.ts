@@ -11,6 +11,7 @@ import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../f
 import { checkResourceName } from '../roles/resource-name.ts';
 import { celIssueFields, issueWithCelRole, signWithCelRole } from './issue-with-cel.ts';
 import { evaluateCelProgram } from './offload-program.ts';
+import { issuesWithCelRole } from '../inventory.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -31,8 +32,8 @@ export const celRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'cel/roles/:name', summary: 'Create or replace a CEL role', fields: { name, cel_program: program }, handle: writeCelRole }),
   route({ operation: 'patch', path: 'cel/roles/:name', summary: 'Update the expression or variables of a CEL role', fields: { name, cel_program: program }, handle: patchCelRole }),
   route({ operation: 'delete', path: 'cel/roles/:name', summary: 'Delete a CEL role', fields: { name }, handle: deleteCelRole }),
-  route({ operation: 'write', path: 'cel/issue/:role', summary: 'Generate a key and certificate with a CEL role', fields: celIssueFields, onRepeat: 'supersede', handle: issueWithCelRole }),
-  route({ operation: 'write', path: 'cel/sign/:role', summary: 'Sign a CSR with a CEL role', fields: celIssueFields, handle: signWithCelRole }),
+  route({ operation: 'write', path: 'cel/issue/:role', ...issuesWithCelRole, summary: 'Generate a key and certificate with a CEL role', fields: celIssueFields, onRepeat: 'supersede', handle: issueWithCelRole }),
+  route({ operation: 'write', path: 'cel/sign/:role', ...issuesWithCelRole, summary: 'Sign a CSR with a CEL role', fields: celIssueFields, handle: signWithCelRole }),
 ];
 
 interface RoleName {

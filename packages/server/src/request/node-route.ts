@@ -4,6 +4,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup, RouteTable } from '@lockstep/contract/route-table';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
 import type { MaybeScopedRequest } from './scope.ts';
+import { type RouteDeclaration, type RouteFactory, withShorthands } from '@lockstep/contract/inventory';
 
 /**
  * Who may call a node-local route. `node/authorize-node-request.ts` enforces the rule before the handler runs. A sealed
@@ -41,7 +42,7 @@ export interface NodeCall<Access extends NodeAccess = NodeAccess> {
 export type NodeReply = Reply | Extract<ApiResponse, { readonly kind: 'flat' | 'stream' | 'events' }>;
 
 /** A route that a node serves itself, without an engine. */
-export interface NodeRouteDescription {
+export interface NodeRouteDescription extends RouteDeclaration {
   readonly operation: Operation;
   /** Path pattern relative to `sys/`, in the syntax of engine routes. Each parameter must be declared in `fields`. */
   readonly path: string;
@@ -71,15 +72,17 @@ export interface NodeRoute<Node> extends NodeRouteDescription {
 }
 
 /** Returns a function that defines node-local routes, and infers each handler's types from `fields` and `access`. */
-export function createNodeRouteFactory<Node>(): <S extends Fields, Access extends NodeAccess>(
+export function createNodeRouteFactory<Node>(): RouteFactory<DefineRoute<Node>> {
+  return withShorthands<DefineRoute<Node>>((exposes) => (definition) => ({ exposes, ...definition }));
+}
+
+type DefineRoute<Node> = <S extends Fields, Access extends NodeAccess>(
   definition: NodeRouteDescription & {
     readonly fields: S;
     readonly access: Access;
     readonly handle: (node: Node, fields: FieldValues<S>, call: NodeCall<Access>) => NodeReply | Promise<NodeReply>;
   },
-) => NodeRoute<Node> {
-  return (definition) => definition;
-}
+) => NodeRoute<Node>;
 
 /**
  * Defines the same routes below several prefixes. A policy's `deny` or parameter rule on one path also binds the others.

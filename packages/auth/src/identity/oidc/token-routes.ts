@@ -8,7 +8,7 @@ import { errors, jwtVerify, SignJWT } from 'jose';
 import { provenanceClaim, createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import { requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { roleNameField } from '../../roles/role-name.ts';
-import { oidcKeyPrefix } from '../keys.ts';
+import { oidcKeyPrefix, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcKeysOrRolesMax, signedTokenLengthMax } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
 import { renderClaims } from './claims.ts';
@@ -24,6 +24,7 @@ import {
   listPublishedKeyVersions,
   type PublishedKeyVersion,
 } from './signing-keys.ts';
+import { unknownTtl } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -135,6 +136,12 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/token/:name',
+    exposes: {
+      kind: 'identity-token',
+      field: 'name',
+      prefix: oidcRolePrefix,
+      findTtlSeconds: (state, name) => findRole({ state }, name)?.ttlSeconds ?? unknownTtl,
+    },
     summary: 'Generate an identity token for the caller',
     fields: { name: roleNameField },
     handle: signToken,

@@ -69,6 +69,7 @@ export const assignmentRoutes: readonly Route<IdentityFact>[] = [
   }),
   ...createReadAndDeleteRoutes({
     kind: 'assignment',
+    exposes: 'nothing',
     format: ({ state }, name) => {
       const found = findAssignment(state, name);
       return (

@@ -14,10 +14,11 @@ import { generateCredential, generateGrantId, hashCredential } from './grants.ts
 import { readSubjectClaim } from './import-subject.ts';
 import { codeTtlSeconds, parameterLengthMax, recentLoginSeconds } from './limits.ts';
 import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError } from './oauth-reply.ts';
-import { allowsClient, findClientById, findProvider } from './records.ts';
+import { allowsClient, findClientById, findProvider, findIdTokenTtlSeconds, readIdTokenExpiryMs } from './records.ts';
 import { isLocalRedirectUri, matchesRedirectUri } from './redirect-uri.ts';
 import { createNameField } from './resource-routes.ts';
 import { isAssigned, mfaRequiredMessage, unassignedMessage } from './subject.ts';
+import { providerPrefix } from './keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -206,6 +207,13 @@ export const authorizeRoutes: readonly Route<IdentityFact>[] = [
     route({
       operation,
       path: 'oidc/provider/:name/authorize',
+      exposes: {
+        kind: 'id-token',
+        field: 'name',
+        prefix: providerPrefix,
+        findTtlSeconds: findIdTokenTtlSeconds,
+        findExpiryMs: readIdTokenExpiryMs,
+      },
       summary: "Issue an authorization code for the caller's entity",
       fields,
       handle: authorize,

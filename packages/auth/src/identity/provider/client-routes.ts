@@ -27,6 +27,8 @@ import {
 import { findAssignment, findClient, findClientById, listClients } from './records.ts';
 import { isValidRedirectUri } from './redirect-uri.ts';
 import { createNameField, createReadAndDeleteRoutes, normalizeList, requireStorable } from './resource-routes.ts';
+import { unknownTtl } from '@lockstep/contract/inventory';
+import { clientPrefix } from './keys.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const daySeconds = 86_400;
@@ -234,6 +236,12 @@ export const clientRoutes: readonly Route<IdentityFact>[] = [
   }),
   ...createReadAndDeleteRoutes({
     kind: 'client',
+    exposes: {
+      kind: 'secret',
+      field: 'name',
+      prefix: clientPrefix,
+      findTtlSeconds: (state, name) => (findClient(state, name)?.isPublic === false ? unknownTtl : undefined),
+    },
     format: ({ state }, name) => {
       const client = findClient(state, name);
       if (client === undefined || client.isPublic) return client && formatClient(client);

@@ -99,6 +99,7 @@ export const providerRoutes: readonly Route<IdentityFact>[] = [
   }),
   ...createReadAndDeleteRoutes({
     kind: 'provider',
+    exposes: 'nothing',
     format: (call, name) => {
       const provider = findProvider(call.state, name);
       return provider && formatProvider(call, provider);

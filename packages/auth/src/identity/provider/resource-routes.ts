@@ -9,6 +9,7 @@ import type { IdentityFact } from '../facts.generated.ts';
 import { type ResourceKind, resourceIndexKey, resourceStorageKey } from './keys.ts';
 import { oidcProviderFactVersion, resourceNameLengthMax, resourcesPerKindMax } from './limits.ts';
 import { readIndex } from './records.ts';
+import type { Exposure } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -47,6 +48,7 @@ export function normalizeList(list: readonly string[]): readonly string[] {
 
 interface ResourceReader {
   readonly kind: ResourceKind;
+  readonly exposes: Exposure | 'nothing';
   /** Returns the response's data, or undefined if the resource does not exist. */
   readonly format: (call: Call, name: string) => JsonObject | undefined;
   readonly requireDeletable?: (call: Call, name: string) => void;
@@ -55,6 +57,7 @@ interface ResourceReader {
 /** Returns the routes that read and delete one resource. */
 export function createReadAndDeleteRoutes({
   kind,
+  exposes,
   format,
   requireDeletable,
 }: ResourceReader): readonly Route<IdentityFact>[] {
@@ -63,6 +66,7 @@ export function createReadAndDeleteRoutes({
     route({
       ...common,
       operation: 'read',
+      exposes,
       summary: `Read an OIDC ${kind}`,
       handle: (call, { name }) => {
         const data = format(call, name);

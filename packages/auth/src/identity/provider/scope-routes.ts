@@ -42,6 +42,7 @@ export const scopeRoutes: readonly Route<IdentityFact>[] = [
   }),
   ...createReadAndDeleteRoutes({
     kind: 'scope',
+    exposes: 'nothing',
     format: ({ state }, name) => {
       const scope = findScope(state, name);
       return scope && { template: scope.template, description: scope.description };

@@ -7,7 +7,6 @@ import { encodeNamespaceId, NamespaceId } from '@lockstep/contract/ids';
 import { createLink } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import { isRetained } from '@lockstep/engine-kv/value-fingerprint';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
@@ -29,12 +28,12 @@ import {
   type Use,
 } from '../inventory/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
-import { type Exposure, exposuresByEngine, needsReview, unknownTtl } from '../../request/inventory/exposures.ts';
-import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins } from './items.ts';
+import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins, explainOtherAliases } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
-import { explainOtherAliases } from './other-aliases.ts';
 import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
+import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
+import { findExposed, listExposures, listUsedRoutes } from '../../request/inventory/used-routes.ts';
 
 export interface ItemSearch {
   readonly runtime: EngineRunner & TokenVerifier;
@@ -80,10 +79,6 @@ interface Candidate {
   readonly path: string;
 }
 
-/** Matches the requests with whose result a client can become another caller. */
-const derivingPathPattern =
-  /(?:^auth\/token\/create|^sys\/services\/|^sys\/hosts\/.*\/invite$|secret-id|\/mint(?:x509|jwt)$|\/(?:issue|sign)\b|new-eab$)/;
-
 class ItemFinder {
   readonly #search: ItemSearch;
   /** The cluster time before which the principal made no request. */
@@ -123,10 +118,10 @@ class ItemFinder {
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
     if (
       containment.kind === 'spiffe-id' ||
-      listLogins(runtime, scope, containment).some(({ mount }) => mount.engine === 'spiffe')
+      listLogins(runtime, scope, containment).some(({ mount }) => mount.engine.kind === 'spiffe')
     )
       for (const mount of listItemMounts(runtime, scope))
-        if (mount.engine === 'spiffe') await this.#addSvids(scope, mount);
+        if (mount.engine.kind === 'spiffe') await this.#addSvids(scope, mount);
     if (entityIds.size === 0 && containment.kind !== 'spiffe-id' && (containment.callerId === '' || this.#hasDerived))
       this.#problems.add(
         'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
@@ -172,11 +167,11 @@ class ItemFinder {
 
   async #checkOtherAliases(): Promise<void> {
     const { runtime, tally } = this.#search;
-    for (const { mount, name } of listLogins(runtime, tally.scope, tally.containment)) {
-      const reason = await explainOtherAliases(mount.engine, getScanState(runtime, mount.id), name);
+    for (const login of listLogins(runtime, tally.scope, tally.containment)) {
+      const reason = await explainOtherAliases(runtime, login);
       if (reason !== undefined)
         this.#problems.add(
-          `Its credential may also log in to ${mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`,
+          `Its credential may also log in to ${login.mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`,
         );
     }
   }
@@ -188,7 +183,7 @@ class ItemFinder {
       void this.#problems.add(`Logins with its ${which} are not blocked. Check the logins of the cert auth method.`);
     if (!hasUnstored && this.#issuingNamespaces.size === 0) return;
     for await (const scope of scanScopes(runtime, tally.scope)) {
-      if (!listItemMounts(runtime, scope).some(({ engine }) => engine === 'cert')) continue;
+      if (!listItemMounts(runtime, scope).some(({ engine }) => engine.kind === 'cert')) continue;
       if (hasUnstored) report('unstored certificates');
       if ([...this.#issuingNamespaces].some((id) => !isWithin(scope, id)))
         report('certificates from another namespace');
@@ -249,20 +244,20 @@ class ItemFinder {
     const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
     const mount = findItemMount(runtime, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
     const recorded = use.path.slice(mount?.path.length ?? 0);
-    const predatesKvUpgrade = mount?.engine === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
+    const predatesKvUpgrade =
+      mount?.engine.kind === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
     const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
-    this.#hasDerived ||= ['create', 'update'].includes(capability) && derivingPathPattern.test(use.path);
+    // The source Vault served a path without a mount, even if a mount has that path now.
+    const wasForwarded = mount === undefined && !runtime.features.mounts.some((one) => `${path}/`.startsWith(one.path));
+    const routes = listUsedRoutes(runtime, { ...use, path: (mount?.path ?? '') + path });
+    this.#hasDerived ||= routes.some(({ route }) => route.issues !== undefined);
     this.#services.addUse(use);
-    if (mount?.engine === 'pki' && capability === 'update') this.#issuingNamespaces.add(scope.id);
+    if (routes.some(({ route }) => route.issues === 'certificate')) this.#issuingNamespaces.add(scope.id);
     if (isMerged) await this.#addFolder(use);
-    for (const exposure of isMerged ? [] : listExposures(mount)) {
-      const name = exposure.capability === capability ? exposure.pattern.exec(path)?.[1] : undefined;
-      if (mount !== undefined && name !== undefined)
-        return this.#addExposure({ scope, mount, exposure, name, path }, { isCertain, lastUsedMs }, use);
-    }
-    // A folder's expansion omits the secrets and roles that have been deleted.
-    const mayOmit = isMerged && listExposures(mount).some((one) => one.capability === capability);
-    if (!mayOmit && !needsReview(mount?.engine ?? '', path, capability)) return;
+    const exposed = routes.map((one) => (wasForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
+    if (exposed === undefined) return;
+    if (exposed !== 'review' && mount !== undefined)
+      return this.#addExposure({ ...exposed, scope, mount, path }, { isCertain, lastUsedMs }, use);
     if (this.#isListedService(use)) return;
     const change = {
       kind: 'change',
@@ -338,14 +333,14 @@ class ItemFinder {
     mount: ItemMount,
     matches: (path: string, capability: string) => boolean,
   ): Promise<void> {
-    for (const exposure of this.#isFull() ? [] : listExposures(mount))
+    for (const { exposure, capability, paths } of this.#isFull() ? [] : listExposures(mount.engine))
       for await (const key of scanKeys(getScanState(this.#search.runtime, mount.id), exposure.prefix)) {
         if (this.#isFull()) return;
-        this.#checks += exposure.paths.length;
+        this.#checks += paths.length;
         const name = key.slice(exposure.prefix.length);
-        const path = exposure.paths
+        const path = paths
           .map((one) => one.replace('%', () => name))
-          .find((one) => matches(mount.path + one, exposure.capability));
+          .find((one) => matches(mount.path + one, capability));
         if (path !== undefined)
           this.#addExposure({ scope, mount, exposure, name, path }, { isCertain: false, lastUsedMs: 0 });
       }
@@ -378,7 +373,8 @@ class ItemFinder {
       validUntilMs,
       blockedMs: tally.containment.blockedMs,
     });
-    const isComparable = recorded?.revision === undefined || isRetained(state, name, recorded.revision);
+    const isComparable =
+      recorded?.revision === undefined || mount.engine.inventory?.secrets?.isRetained(state, name, recorded.revision);
     this.#add(isComparable ? item : { ...item, revision: '' });
   }
 
@@ -401,10 +397,6 @@ class ItemFinder {
     if (isFull) this.#problems.add(tooManyItemsProblem);
     return isFull;
   }
-}
-
-function listExposures(mount: ItemMount | undefined): readonly Exposure[] {
-  return (mount && exposuresByEngine[(mount.path.startsWith('auth/') ? 'auth/' : '') + mount.engine]) ?? [];
 }
 
 function listItemMounts(runtime: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {

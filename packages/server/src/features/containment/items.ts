@@ -1,8 +1,6 @@
 import { hash } from 'node:crypto';
-import { appRoles, findRoleByRoleId, readSalt } from '@lockstep/auth/approle/find-role';
 import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { type Containment, type ContainmentItem, containmentItemCodec } from '@lockstep/auth/token/facts.generated';
-import { users } from '@lockstep/auth/userpass/users';
 import { MountId } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
@@ -11,23 +9,29 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
-import { findRevision, isReplaced } from './revisions.ts';
 import { isUnconfirmed } from './services.ts';
+import { identity } from '@lockstep/auth/identity/engine';
+import { rolePrefix } from '@lockstep/auth/roles/role-name';
+import type { Engine } from '@lockstep/contract/engine';
+import type { ManagedLogin } from '@lockstep/contract/inventory';
+import { serviceAliasPrefix } from '@lockstep/service/names';
+import { findEngine } from '../../apply/mount-engines.ts';
 
 /** A mount of the mount table, or the identity store. */
 export interface ItemMount {
   readonly id: MountId;
   readonly path: string;
-  readonly engine: string;
+  readonly engine: Engine;
   readonly maxLeaseTtlSeconds: number;
 }
 
 export function findItemMount(runtime: StateReader, id: string): ItemMount | undefined {
   const mounts = getSiblingMounts(id);
   if (id === mounts.identity)
-    return { id: MountId(id), path: 'identity/', engine: 'identity', maxLeaseTtlSeconds: systemLeaseTtlSeconds };
+    return { id: MountId(id), path: 'identity/', engine: identity, maxLeaseTtlSeconds: systemLeaseTtlSeconds };
   const found = findMountById(getRoutingState(runtime, mounts), id);
-  return found && { ...found.view, engine: found.kind };
+  const engine = found && findEngine(found);
+  return found && engine && { ...found.view, engine };
 }
 
 /**
@@ -47,8 +51,7 @@ export function createItem(
     namespace: scope.id,
     mount: mount?.id ?? '',
     mountPath: mount?.path ?? '',
-    revision:
-      mount === undefined || name === '' ? '' : findRevision(mount.engine, getScanState(runtime, mount.id), name),
+    revision: mount === undefined || name === '' ? '' : findRevision(runtime, mount, name),
     ...fields,
   };
 }
@@ -60,7 +63,7 @@ export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
   const mount = findItemMount(runtime, item.mount);
-  if (mount !== undefined) return !isReplaced(mount.engine, getScanState(runtime, mount.id), item);
+  if (mount !== undefined) return !isReplaced(runtime, mount, item);
   // A new mount at the same path may accept the same login credential.
   return (
     item.kind !== 'login' ||
@@ -68,10 +71,20 @@ export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs
   );
 }
 
+function findRevision(runtime: StateReader, { id, engine }: ItemMount, name: string): string {
+  return engine.inventory?.findRevision?.(getScanState(runtime, id), name) ?? '';
+}
+
+function isReplaced(runtime: StateReader, mount: ItemMount, { name, revision }: ContainmentItem): boolean {
+  if (revision === '') return false;
+  const answer = mount.engine.inventory?.isReplaced?.(getScanState(runtime, mount.id), name, revision);
+  return answer ?? !['', revision].includes(findRevision(runtime, mount, name));
+}
+
 /** The user or role with which a contained entity logs in to one mount. */
-interface Login {
+interface Login extends Omit<ManagedLogin, 'path'> {
   readonly mount: ItemMount;
-  readonly name: string;
+  readonly alias: string;
   /** Relative to the mount. Undefined if another system manages the login. */
   readonly path: string | undefined;
 }
@@ -88,13 +101,19 @@ export function listLogins(
     const { name = '', mountAccessor } = readAlias(identities, id) ?? {};
     const mount = findItemMount(runtime, mounts.find(({ accessor }) => accessor === mountAccessor)?.id ?? '');
     if (mount === undefined) return [];
-    const state = getScanState(runtime, mount.id);
-    if (mount.engine === 'userpass') return [{ mount, name, path: `users/${name.toLowerCase()}` }];
-    if (mount.engine !== 'approle') return [{ mount, name, path: undefined }];
-    const salt = readSalt(state);
-    const role = salt && findRoleByRoleId(state, { salt, roleId: name });
-    return role === undefined ? [] : [{ mount, name: role.name, path: `role/${role.name}` }];
+    const { findLogin = () => ({ name, path: undefined, needsReplacement: true }) } = mount.engine.inventory ?? {};
+    const login = findLogin(getScanState(runtime, mount.id), name);
+    return login === undefined ? [] : [{ ...login, mount, alias: name }];
   });
+}
+
+/** Returns why a login's credential may have another alias, whose entity is not blocked, or undefined if it cannot. */
+export async function explainOtherAliases(runtime: StateReader, { mount, alias }: Login): Promise<string | undefined> {
+  const state = getScanState(runtime, mount.id);
+  if (alias.startsWith(serviceAliasPrefix) && (await state.keys({ prefix: rolePrefix, limit: 2 })).length > 1)
+    return "a service's job or pod has another alias in the other roles";
+  const explain = mount.engine.inventory?.explainOtherAliases;
+  return explain === undefined ? 'the auth method does not declare its aliases' : await explain(state, alias);
 }
 
 /** Returns an item for each credential with which the entity could log in again after a release. */
@@ -103,17 +122,8 @@ export function listLoginItems(
   scope: Scope,
   containment: Containment,
 ): readonly ContainmentItem[] {
-  return listLogins(runtime, scope, containment).flatMap(({ mount, name, path = `login/${name}` }) => {
-    const state = getScanState(runtime, mount.id);
-    // The scan destroys the secret IDs.
-    if (mount.engine === 'approle' && appRoles.find(state, name)?.needsSecretId === true) return [];
-    if (mount.engine === 'userpass' && users.find(state, name) === undefined) return [];
-    return [
-      createItem(
-        runtime,
-        { scope, mount },
-        { kind: 'login', path, name, isCertain: true, blockedMs: containment.blockedMs },
-      ),
-    ];
-  });
+  const common = { kind: 'login', isCertain: true, blockedMs: containment.blockedMs };
+  return listLogins(runtime, scope, containment)
+    .filter(({ needsReplacement }) => needsReplacement)
+    .map(({ mount, name, path = `login/${name}` }) => createItem(runtime, { scope, mount }, { ...common, path, name }));
 }

@@ -36,7 +36,7 @@ export async function dismissItems(
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
     const short =
-      findItemMount(runtime, item.mount)?.engine === 'kv'
+      findItemMount(runtime, item.mount)?.engine.kind === 'kv'
         ? path.slice(0, -item.path.length) + item.path.replace(/^data\//, '')
         : path;
     return [...new Set([item.id, path, short])].map((name) => ({ name, item }));

@@ -89,10 +89,7 @@ async function issueSecretId(
   const { role_id } = (await requests.read(`${role}/role-id`)) ?? {};
   const { secret_id } = await requests.write(`${role}/secret-id`, { metadata: { host: name } });
   const facts = await requests.finish();
-  assert(
-    typeof role_id === 'string' && typeof secret_id === 'string',
-    'a secret ID was issued',
-  );
+  assert(typeof role_id === 'string' && typeof secret_id === 'string', 'a secret ID was issued');
   return {
     credentials: { name, group, role_id, secret_id },
     secretId: describeIssuedSecretId(mount, facts),

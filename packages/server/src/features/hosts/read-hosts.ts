@@ -1,5 +1,11 @@
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { findHostEntityId, groupHostsPrefix, hostPrefix, readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
+import {
+  findHostEntityId,
+  groupHostsPrefix,
+  hostPrefix,
+  readHost,
+  readHostReportJson,
+} from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
 import { isRetirement } from '@lockstep/auth/token/containment/retirements';
@@ -90,4 +96,3 @@ function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): Enrol
   if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }
-

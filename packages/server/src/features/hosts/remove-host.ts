@@ -107,7 +107,6 @@ function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly Ide
   ];
 }
 
-
 /** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
 function findUnstoredTtlSecondsMax(runtime: StateReader, call: Call): number {
   return readMountTable(getRoutingState(runtime, getCallScope(call).mounts))

@@ -62,6 +62,7 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
       route({
         operation: 'write',
         path: 'hosts/groups/:group/invite',
+        issues: 'secret-id',
         summary: 'Create a host, and return its login in a single-use token',
         fields: hostFields,
         handle: async (call, fields) => {

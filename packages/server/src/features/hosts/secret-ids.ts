@@ -6,12 +6,10 @@ import { MountId } from '@lockstep/contract/ids';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { getRoutingState, type Scope, getCallScope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
-import { function, function } from './read-hosts.ts';
 import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, MountView } from '@lockstep/contract/engine';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { function, function } from './remove-host.ts';
 import { getSecretIdLinks } from '@lockstep/auth/approle/credential-store';
 
 export function hasSecretId(runtime: Pick<StateReader, 'state'>, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {

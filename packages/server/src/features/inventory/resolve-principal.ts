@@ -25,7 +25,6 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
-import { appRoles } from '@lockstep/auth/approle/find-role';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
 import type { Authorizer, EngineRunner } from '../../request/runtime-interfaces.ts';
 import { listCredentialMounts } from '../../request/resolve-mount.ts';
@@ -41,6 +40,7 @@ import {
   scanTokens,
 } from './credentials.ts';
 import { findHolder, listEntityPrincipals } from './holder.ts';
+import { findEngine } from '../../apply/mount-engines.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
@@ -307,11 +307,8 @@ function listLoginNames(search: Search): readonly { readonly mount: AuthMount; r
   if (search.text.startsWith('spiffe://')) return [];
   return listAuthMounts(search).map((mount) => {
     const name = removeAuthPath(search.text, mount);
-    const mayBeRole = mount.kind === 'approle' && name !== search.text && /^[\w.-]{1,512}$/.test(name);
-    return {
-      mount,
-      name: (mayBeRole ? appRoles.find(getScanState(search.runtime, mount.id), name)?.roleId : undefined) ?? name,
-    };
+    const inventory = name === search.text ? undefined : findEngine({ class: 'auth', kind: mount.kind })?.inventory;
+    return { mount, name: inventory?.findRoleAlias?.(getScanState(search.runtime, mount.id), name) ?? name };
   });
 }
 

@@ -66,6 +66,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
     route({
       operation: 'write',
       path: 'services/:name',
+      issues: 'token',
       summary: 'Create or replace a service, with its policy and roles',
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
@@ -78,6 +79,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
     route({
       operation: 'write',
       path: 'services/:name/confirm',
+      issues: 'token',
       summary: "Confirm a contained principal's changes to a service, and end its suspension",
       fields: {
         name,

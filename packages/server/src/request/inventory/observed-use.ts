@@ -1,13 +1,13 @@
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import type { Capability, SecretRevision } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
-import { findMountByPath, findMountRecordByPath } from '@lockstep/engine-system/mount-table';
+import { findMountRecordByPath } from '@lockstep/engine-system/mount-table';
 import type { StoredUse } from '../../apply/inventory/facts.generated.ts';
 import { mergeUse } from '../../apply/inventory/records.ts';
-import type { StateReader } from '../runtime-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../scope.ts';
-import { findIssuedTtlSeconds } from './exposures.ts';
+import { resolveMount } from '../resolve-mount.ts';
+import { findExposed, listUsedRoutes } from './used-routes.ts';
 
 /** An access that a token's policies have allowed, or the login that issued the token. */
 export interface ObservedUse {
@@ -39,7 +39,7 @@ const unrecordedNames: readonly RegExp[] = [
 ];
 
 /** Converts a use to its record, which names the mount by its ID and so follows a remount. */
-export function toStoredUse(runtime: Pick<StateReader, 'state' | 'time'>, observed: ObservedUse): StoredUse {
+export function toStoredUse(runtime: MountRouter, observed: ObservedUse): StoredUse {
   const { scope, target, capability } = observed;
   const path = copyText(target.storedPath ?? target.path);
   const mount = findMountRecordByPath(getRoutingState(runtime, scope.mounts), path);
@@ -72,13 +72,14 @@ export function omitUnrecordedName(path: string): string {
 }
 
 /** Reads the role now, because it may be changed or deleted while its credentials are valid. */
-function findTtlSeconds(runtime: Pick<StateReader, 'state'>, { scope, capability }: ObservedUse, path: string): number {
-  const identity = { id: scope.mounts.identity, path: 'identity/', maxLeaseTtlSeconds: systemLeaseTtlSeconds };
-  const { kind = 'identity', view = identity } = findMountByPath(getRoutingState(runtime, scope.mounts), path) ?? {};
-  if (!path.startsWith(view.path) || path.startsWith('auth/')) return 0;
+function findTtlSeconds(runtime: MountRouter, { scope, capability }: ObservedUse, path: string): number {
+  const [exposed] = listUsedRoutes(runtime, { scope, path, capability }).map(findExposed);
+  if (typeof exposed !== 'object' || path.startsWith('auth/')) return 0;
+  const view = resolveMount(runtime, scope, 'read', path)?.view;
+  if (view === undefined) return 0;
   const state = ignoreConflicts(runtime.state(view.id), 'a use is recorded after its request is decided');
-  const mount = { engine: kind, state, maxLeaseTtlSeconds: view.maxLeaseTtlSeconds };
-  return findIssuedTtlSeconds(mount, path.slice(view.path.length), capability);
+  const ttlSeconds = exposed.exposure.findTtlSeconds?.(state, exposed.name);
+  return ttlSeconds === 0 ? view.maxLeaseTtlSeconds : (ttlSeconds ?? 0);
 }
 
 /** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */

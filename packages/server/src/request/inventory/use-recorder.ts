@@ -6,13 +6,11 @@ import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { recentUseUnitsMax, useRepeatWindowMs, usesFactVersion } from '../../apply/inventory/limits.ts';
 import { countCallerUnits, countUnits, countUseUnits, isNewerRevision } from '../../apply/inventory/records.ts';
 import { requestDeadlineMsMax } from '../../limits.ts';
-import type { StateReader } from '../runtime-interfaces.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
 import { getRoutingState, getTenantId, type Scope } from '../scope.ts';
 import { identifyCaller } from './identify-caller.ts';
 import { copyText, type ObservedUse, toStoredUse } from './observed-use.ts';
 import type { UseQueue } from './use-queue.ts';
-
-type RecorderRuntime = Pick<StateReader, 'state' | 'time' | 'factVersion' | 'restoredIndex'>;
 
 /** The part of a `Runtime` that records uses. */
 export interface UseObserver {
@@ -40,7 +38,7 @@ interface RecentUse {
  */
 export class UseRecorder {
   readonly queue: UseQueue;
-  readonly #runtime: RecorderRuntime;
+  readonly #runtime: MountRouter;
   #byToken = new Map<
     string,
     { readonly accessor: string; readonly createdMs: number; readonly recent: RecentCaller }
@@ -51,7 +49,7 @@ export class UseRecorder {
   #sinceMs = 0;
   #restoredIndex = 0;
 
-  constructor(runtime: RecorderRuntime, queue: UseQueue) {
+  constructor(runtime: MountRouter, queue: UseQueue) {
     this.#runtime = runtime;
     this.queue = queue;
   }

@@ -5,57 +5,36 @@ import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { readData } from '../grants.ts';
 import type { ReportContext } from './context.ts';
+import type { ObjectType } from '@lockstep/contract/inventory';
+import { listUsedRoutes, type UsedPath } from '../../../request/inventory/used-routes.ts';
 
-interface ObjectType {
-  /** The start of the path at which an object is written and deleted. Its name follows. */
-  readonly folder: string;
-  /** Matches the paths that consume an object, and captures its name. */
-  readonly consumedAt: RegExp;
-  readonly kind: 'secret' | 'engine-role' | 'key';
-}
-
-/** The objects of each secrets engine. A change to anything else is reported as not evaluated. */
-// biome-ignore format: a table, one row for each type
-const objectTypes: { readonly [engineKind: string]: readonly ObjectType[] } = {
-  kv: [{ kind: 'secret', folder: 'data/', consumedAt: /^data\/(.+)$/s }],
-  'kv-v1': [{ kind: 'secret', folder: '', consumedAt: /^(.+)$/s }],
-  database: [
-    { kind: 'engine-role', folder: 'roles/', consumedAt: /^creds\/([^/]+)$/ },
-    { kind: 'engine-role', folder: 'static-roles/', consumedAt: /^static-creds\/([^/]+)$/ },
-  ],
-  aws: [
-    { kind: 'engine-role', folder: 'roles/', consumedAt: /^(?:creds|sts)\/([^/]+)$/ },
-    { kind: 'engine-role', folder: 'static-roles/', consumedAt: /^static-creds\/([^/]+)$/ },
-  ],
-  pki: [
-    { kind: 'engine-role', folder: 'roles/', consumedAt: /^(?:issuer\/[^/]+\/)?(?:issue|sign)(?:-many|-verbatim)?\/([^/]+)$/ },
-    { kind: 'engine-role', folder: 'cel/roles/', consumedAt: /^cel\/(?:issue|sign)\/([^/]+)$/ },
-  ],
-  ssh: [{ kind: 'engine-role', folder: 'roles/', consumedAt: /^(?:sign|issue|creds)\/([^/]+)$/ }],
-  spiffe: [{ kind: 'engine-role', folder: 'role/', consumedAt: /^role\/([^/]+)\/mint\w+$/ }],
-  totp: [{ kind: 'key', folder: 'keys/', consumedAt: /^code\/([^/]+)$/ }],
-  transit: [{ kind: 'key', folder: 'keys/', consumedAt: /^(?:encrypt|decrypt|rewrap|sign|verify|hmac|derive-key|(?:datakey|export)\/[^/]+)\/([^/]+)/ }],
-};
-
+/** Lists the types of objects that an engine's routes use. A change to anything else is reported as not evaluated. */
 export function listObjectTypes({ engine }: Pick<ResolvedMount, 'engine'>): readonly ObjectType[] {
-  return (engine.class === 'secret' && objectTypes[engine.kind]) || [];
+  const types = engine.routes.flatMap(({ uses = {} }) => Object.values(uses));
+  return [...new Map(types.map((type) => [type.folder, type])).values()];
 }
 
-/** Returns the API path of the object that a request consumes. Writing a secret does not consume it. */
-export function findConsumedObject(mount: ResolvedMount | undefined, capability: string): string | undefined {
-  if (mount === undefined) return undefined;
-  for (const { kind, folder, consumedAt } of listObjectTypes(mount)) {
-    const name = consumedAt.exec(mount.relativePath)?.[1];
-    if (name !== undefined && (kind !== 'secret' || capability === 'read')) return mount.view.path + folder + name;
-  }
-  return undefined;
+/** Reports whether an engine has a route without a declaration, which may use any of its objects. */
+export function hasUndeclaredRoute({ engine }: Pick<ResolvedMount, 'engine'>): boolean {
+  return engine.routes.some(({ exposes }) => exposes === undefined);
 }
 
-/** Returns the start of the API paths of the objects that a merged path may have consumed. */
-export function findConsumedPrefix(mount: ResolvedMount | undefined, capability: string): string | undefined {
-  if (mount === undefined) return undefined;
-  if (listObjectTypes(mount)[0]?.kind !== 'secret') return mount.view.path;
-  return capability === 'read' ? mount.view.path + mount.relativePath : undefined;
+/** Lists the API paths of the objects that a use has consumed. A folder stands for any object below it. */
+export function listConsumedObjects({ runtime }: ReportContext, use: UsedPath): readonly string[] {
+  return listUsedRoutes(runtime, use).flatMap(({ route, parameters }) =>
+    Object.entries(route.uses ?? {}).map(([field, type]) => {
+      const folder = `${resolveMount(runtime, use.scope, 'read', use.path)?.view.path}${type.folder}`;
+      const isSubfolder = use.isMerged === true && type.kind === 'secret' && use.path.startsWith(folder);
+      return isSubfolder ? use.path : folder + (parameters[field] ?? '');
+    }),
+  );
+}
+
+/** Returns the API path of the first object that a read or write of a path consumes by name. */
+export function findConsumedObject(context: ReportContext, scope: Scope, path: string): string | undefined {
+  return (['read', 'update'] as const)
+    .flatMap((capability) => listConsumedObjects(context, { scope, path, capability }))
+    .find((object) => !object.endsWith('/'));
 }
 
 /** Runs the read route of a role, key or configuration. Never pass a path that the client has chosen freely. */

@@ -5,11 +5,10 @@ import { findMountById } from '@lockstep/engine-system/mount-table';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { findValidToken, type PermissionSource, readIdentity } from '../../../request/authenticate.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import { identifyCaller } from '../../../request/inventory/identify-caller.ts';
 import { listDescendants, listRelatives, type ReportBody, type ReportContext } from './context.ts';
-import { findConsumedObject, findConsumedPrefix, listFolders } from './engine-objects.ts';
+import { listFolders, listConsumedObjects } from './engine-objects.ts';
 import { findLoss, type Loss } from './evaluate-use.ts';
 import { formatUse, isCallerVisible, isUseVisible } from './format-uses.ts';
 import { PageCollector } from './pages.ts';
@@ -226,17 +225,15 @@ function listApplied({ step }: Stage, effects: readonly (Effect | undefined)[]):
   return effects.filter((effect): effect is Effect => effect !== undefined && effect.change <= step);
 }
 
-function listPathEffects({ runtime }: ReportContext, stage: Stage, use: Use): readonly Effect[] {
+function listPathEffects(context: ReportContext, stage: Stage, use: Use): readonly Effect[] {
   const { removed, objects, paths } = stage.plan;
   if (paths.size === 0) return [];
-  const { scope, path, capability, isMerged, isMissing } = use;
-  const mount = isMissing || objects.size === 0 ? undefined : resolveMount(runtime, scope, 'read', path);
-  const object = (isMerged ? findConsumedPrefix : findConsumedObject)(mount, capability);
-  const effect = object === undefined ? undefined : objects.get(scope.path + object);
-  const hasLaterVersion = (use.revision?.version ?? 0) > (effect?.version ?? Infinity);
+  const { scope, isMissing } = use;
+  const consumed = isMissing || objects.size === 0 ? [] : listConsumedObjects(context, use);
+  const effects = consumed.map((object) => objects.get(scope.path + object));
   return listApplied(stage, [
     ...[...scope.ancestors, scope.id, use.mount ?? ''].map((id) => removed.get(id)),
-    hasLaterVersion ? undefined : effect,
+    ...effects.filter((effect) => (use.revision?.version ?? 0) <= (effect?.version ?? Infinity)),
     findWriteEffect(stage, use),
   ]);
 }

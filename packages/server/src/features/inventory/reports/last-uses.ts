@@ -1,10 +1,9 @@
 import { NamespaceId } from '@lockstep/contract/ids';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
-import { resolveMount } from '../../../request/resolve-mount.ts';
 import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
 import { listRelatives, type ReportContext } from './context.ts';
-import { findConsumedObject, findConsumedPrefix } from './engine-objects.ts';
+import { findConsumedObject, listConsumedObjects } from './engine-objects.ts';
 import { listDecidingRules } from './evaluate-use.ts';
 import { cacheAccess, type Caller, isInPeriod, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';
 import { type Access, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
@@ -21,7 +20,7 @@ export interface LastUses {
 
 /** Reads all uses, live tokens and leases of the namespaces. Callers that the client may not see count too. */
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
-  const { runtime, call } = context;
+  const { call } = context;
   const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set() };
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
     await addCaller(context, found, caller);
@@ -32,7 +31,7 @@ export async function collectLastUses(context: ReportContext, scopes: readonly S
       for (const name of policies) found.held.add(getPolicyKey(scope, name));
     }
     const findRole = (leaseId: string): string | undefined =>
-      findConsumedObject(resolveMount(runtime, scope, 'read', leaseId.slice(0, leaseId.lastIndexOf('/'))), 'read');
+      findConsumedObject(context, scope, leaseId.slice(0, leaseId.lastIndexOf('/')));
     for await (const path of iterateRecords(context, scope.mounts.lease, leasePrefix, findRole))
       markUsed(found, scope.path + path, call.now);
   }
@@ -65,8 +64,8 @@ async function addCaller(context: ReportContext, found: LastUses, caller: Caller
       if (isCertain) markUsed(found, key, use.lastMs);
       else if (isInPeriod(context, use.lastMs)) found.possible.add(key);
     };
-    const object = findUsedObject(context, use);
-    if (object !== undefined) mark(use.scope.path + object, !use.isMerged && !(runsPlan && use.revision !== undefined));
+    for (const object of listUsedObjects(context, use))
+      mark(use.scope.path + object, !object.endsWith('/') && !(runsPlan && use.revision !== undefined));
     if (settled.has(use.scope.id)) continue;
     const open = variants.filter((resolve) => addHeldPolicies(context, found, resolve(use)));
     if (open.length === 0) settled.add(use.scope.id);
@@ -80,11 +79,11 @@ function isPartOfPlan({ path, capability }: Use): boolean {
   return path === 'sys/access/impact' || (capability === 'read' && /^sys\/(?:mounts|policies\/acl)\//.test(path));
 }
 
-function findUsedObject({ runtime }: ReportContext, use: Use): string | undefined {
-  const { scope, path, capability, caller, isMerged } = use;
-  if (capability === 'login') return caller.role && `${caller.role.path}/${isMerged ? '' : use.credentialAccessor}`;
-  if (use.isMissing) return undefined;
-  return (isMerged ? findConsumedPrefix : findConsumedObject)(resolveMount(runtime, scope, 'read', path), capability);
+function listUsedObjects(context: ReportContext, use: Use): readonly string[] {
+  const { capability, caller, isMerged, credentialAccessor } = use;
+  if (capability !== 'login') return use.isMissing ? [] : listConsumedObjects(context, use);
+  if (caller.role === undefined || (!isMerged && credentialAccessor === '')) return [];
+  return [`${caller.role.path}/${isMerged ? '' : credentialAccessor}`];
 }
 
 /** Returns true if one of the policies has no known use in the period yet. */

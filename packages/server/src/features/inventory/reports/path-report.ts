@@ -1,7 +1,8 @@
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { findSecretSummary, iterateSecretNames, type SecretSummary } from '@lockstep/engine-kv/inventory';
+import type { SecretSummary } from '@lockstep/contract/inventory';
+import { mayMatchBelow } from '@lockstep/contract/route-table';
 import { useResolutionMs } from '../../../apply/inventory/limits.ts';
 import { requestPathSegmentsMax } from '../../../limits.ts';
 import { resolveKvPath } from '../../../request/kv-path.ts';
@@ -74,7 +75,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
 /** Explains why an empty list might not mean that nobody uses the path that the client had in mind. */
 async function addNotes(context: ReportContext, located: LocatedPath, shortPath: string): Promise<void> {
   const { scope, path, target, isPublic } = located;
-  const { runtime, notes } = context;
+  const { notes } = context;
   if (target === 'missing-secret') notes.add(`No secret exists at ${shortPath}. Check the spelling of the path.`);
   if (target === 'folder') notes.add(`${shortPath} is a folder. The report covers the paths below ${path}.`);
   if ((located.secret?.version ?? 0) > 1)
@@ -85,7 +86,7 @@ async function addNotes(context: ReportContext, located: LocatedPath, shortPath:
     notes.add('Anyone can use this path without a token. Of such requests, only logins are recorded.');
   if (listForwardedPaths(context, scope).some((mount) => path.startsWith(mount)))
     notes.add('The source Vault serves this mount. Requests that go there directly are not recorded.');
-  const object = target === 'path' ? findConsumedObject(resolveMount(runtime, scope, 'read', path), 'read') : undefined;
+  const object = target === 'path' ? findConsumedObject(context, scope, path) : undefined;
   if (object !== undefined && (await readSettings(context, scope, object)) === undefined)
     notes.add(`${object} does not exist. Check the spelling of the path.`);
 }
@@ -127,10 +128,10 @@ async function locateSecret(context: ReportContext, scope: Scope, given: string)
   const name = secret.name.replace(/\/$/, '');
   const folder = { scope, path: path.replace(/\/?$/, '/'), target: 'folder' } as const;
   const state = context.runtime.state(secret.mount.id);
-  const summary = findSecretSummary(state, secret.name, context.call.now);
+  const summary = secret.catalog.findSummary(state, secret.name, context.call.now);
   if (name === '') return folder;
   if (summary !== undefined) return { scope, path, target: 'secret', secret: summary };
-  const { value: below } = await iterateSecretNames(state, `${name}/`).next();
+  const { value: below } = await secret.catalog.iterateNames(state, `${name}/`).next();
   if (below.length > 0 && context.visibility.showsPath(scope, `${folder.path}*`)) return folder;
   return { scope, path, target: 'missing-secret' };
 }
@@ -156,14 +157,7 @@ function locateRoute(context: ReportContext, scope: Scope, path: string): Locate
     };
   }
   const mount = resolveMount(runtime, scope, 'list', path);
-  const segments = mount?.relativePath.split('/').filter((segment) => segment !== '') ?? [];
-  const isBelow = ({ path: pattern }: { readonly path: string }): boolean => {
-    const parts = pattern.split('/');
-    return segments.every(
-      (segment, at) => parts[at] === segment || (parts[at]?.startsWith(':') ?? pattern.endsWith('*')),
-    );
-  };
-  return mount?.engine.routes.some(isBelow) === true
+  return mount?.engine.routes.some((route) => mayMatchBelow(route.path, mount.relativePath)) === true
     ? { scope, path: path.replace(/\/?$/, '/'), target: 'folder' }
     : undefined;
 }

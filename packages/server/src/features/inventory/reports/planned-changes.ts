@@ -6,7 +6,6 @@ import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import { listField, parseBoolean } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RouteMatch } from '@lockstep/contract/route-table';
-import { findSecretSummary } from '@lockstep/engine-kv/inventory';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { resolveKvPath } from '../../../request/kv-path.ts';
 import { canonicalizeRequestTarget } from '../../../request/pipeline/1-resolve/canonicalize.ts';
@@ -16,7 +15,7 @@ import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { findGrant, type Grant, listGrantSources } from '../grants.ts';
 import { listForwardedPaths, type ReportContext } from './context.ts';
-import { hasAcmeClients, listFolders, listObjectTypes, readSettings } from './engine-objects.ts';
+import { hasAcmeClients, listFolders, listObjectTypes, readSettings, hasUndeclaredRoute } from './engine-objects.ts';
 import type { Loss } from './evaluate-use.ts';
 import { overlayBytesMax } from './limits.ts';
 import { simulateServiceChange } from './services.ts';
@@ -111,6 +110,7 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
 }
 
 const unknownEffect = 'the effect of this change on callers is not known';
+const undeclaredRoutes = 'the callers are not evaluated, because a route of this mount does not declare what it uses';
 const unknownAcmeClients = 'the requests of ACME clients are not recorded';
 
 async function addChange(context: ReportContext, plan: Plan, change: Change): Promise<void> {
@@ -133,9 +133,10 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
   const routed = { ...change, path: storedPath, mount, match: found.match };
   if (path.startsWith('sys/')) return await addSystemChange(context, plan, routed);
-  if (path.startsWith('auth/')) return await addLoginChange(context, plan, routed);
-  if (listObjectTypes(mount)[0]?.kind === 'secret') return addSecretChange(context, plan, routed);
-  return await addObjectChange(context, plan, routed);
+  if (path.startsWith('auth/')) await addLoginChange(context, plan, routed);
+  else if (mount.engine.inventory?.secrets === undefined) await addObjectChange(context, plan, routed);
+  else addSecretChange(context, plan, routed);
+  if (hasUndeclaredRoute(mount)) throwUnevaluated(undeclaredRoutes);
 }
 
 /** Fields that set lifetimes or descriptions, and so deny no request. */
@@ -181,14 +182,16 @@ function addSecretChange({ runtime, call, notes }: ReportContext, plan: Plan, ch
   }
   if (operation === 'write')
     notes.add('Readers of a later version are omitted, even if they also request a deleted one by its number.');
-  const current = findSecretSummary(runtime.state(mount.view.id), name, call.now);
+  const current = mount.engine.inventory?.secrets?.findSummary(runtime.state(mount.view.id), name, call.now);
   if (current === undefined) return;
   const versions = parseNames('versions', fields).map(Number);
   const isCertain = operation === 'delete' || versions.includes(current.version);
   const reason = isCertain ? 'the secret is deleted' : 'an older version of the secret is deleted';
   const version = Math.max(plan.objects.get(scope.path + path)?.version ?? 0, ...versions);
   addObjectEffect(plan, scope.path + path, { change: index, isCertain, reason, ...(isCertain ? {} : { version }) });
-  plan.paths.set(scope.path + path, { scope, path });
+  // If only one route uses secrets, the uses of its path suffice.
+  const searched = mount.engine.routes.filter(({ uses }) => uses !== undefined).length > 1 ? mount.view.path : path;
+  plan.paths.set(scope.path + searched, { scope, path: searched });
   const keepsMetadata = mount.engine.kind === 'kv' && section !== 'metadata';
   for (const route of isCertain ? mount.engine.routes : []) {
     const written = mount.view.path + route.path.replace(':path*', () => name);
@@ -203,7 +206,7 @@ function addSecretChange({ runtime, call, notes }: ReportContext, plan: Plan, ch
 async function addObjectChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
   const { scope, path, mount, match, operation, fields, index } = change;
   if (!listObjectTypes(mount).some(({ folder }) => match.route.path.replace(/:\w+$/, '') === folder))
-    throwUnevaluated(unknownEffect);
+    throwUnevaluated(hasUndeclaredRoute(mount) ? undeclaredRoutes : unknownEffect);
   const changed = Object.keys(fields).find((name) => !harmlessField.test(name));
   const isCertain = operation === 'delete';
   if ((!isCertain && changed === undefined) || (await readSettings(context, scope, path)) === undefined) return;

@@ -1,6 +1,4 @@
-import { iterateSecretIds } from '@lockstep/auth/approle/list-secret-ids';
 import type { ObjectReference, Page, UnusedKind, UnusedObject, UnusedReport } from '@lockstep/contract/access-reports';
-import { findSecretSummary, iterateSecretNames } from '@lockstep/engine-kv/inventory';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { hasPolicy, readPolicy } from '@lockstep/policy/read-policy';
 import { canMatchUnderPrefix } from '@lockstep/policy/rule';
@@ -9,7 +7,7 @@ import { listMountedEngines, resolveMount } from '../../../request/resolve-mount
 import type { Scope } from '../../../request/scope.ts';
 import { iterateNames } from '../grants.ts';
 import { formatTime, listDescendants, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
-import { hasAcmeClients, listFolders, listObjectTypes } from './engine-objects.ts';
+import { hasAcmeClients, listFolders, listObjectTypes, hasUndeclaredRoute } from './engine-objects.ts';
 import { collectLastUses, type LastUses } from './last-uses.ts';
 import { PageCollector } from './pages.ts';
 import { isInPeriod } from './recorded-uses.ts';
@@ -107,17 +105,20 @@ function formatObject(
 
 async function* iterateSecrets(context: ReportContext, scope: Scope): AsyncGenerator<Candidate> {
   const { runtime, call, visibility } = context;
-  for (const { mount, dataPrefix } of listKvMounts(runtime, scope))
-    for await (const names of iterateSecretNames(runtime.state(mount.id)))
+  for (const { mount, catalog, dataPrefix } of listKvMounts(runtime, scope)) {
+    const resolved = resolveMount(runtime, scope, 'read', dataPrefix);
+    const isUncertain = resolved === undefined || hasUndeclaredRoute(resolved);
+    for await (const names of catalog.iterateNames(runtime.state(mount.id)))
       for (const name of names) {
         await context.pace();
         const path = dataPrefix + name;
         const describe: Candidate['describe'] = () => ({
           name: resolveKvPath(runtime, scope, path).shortPath,
-          createdMs: findSecretSummary(runtime.state(mount.id), name, call.now)?.createdMs,
+          createdMs: catalog.findSummary(runtime.state(mount.id), name, call.now)?.createdMs,
         });
-        if (visibility.showsPath(scope, path)) yield { path, describe };
+        if (visibility.showsPath(scope, path)) yield { path, isUncertain, describe };
       }
+  }
 }
 
 /** Omits the groups of a directory, because a login does not record them. */
@@ -136,7 +137,7 @@ async function* iterateEngineRoles(context: ReportContext, scope: Scope): AsyncG
       const mount = resolveMount(runtime, scope, 'list', mounted.path + folder);
       const list = mount?.routes.find('list', folder);
       if (mount === undefined || list?.kind !== 'found') continue;
-      const isUncertain = await hasAcmeClients(context, scope, mount);
+      const isUncertain = hasUndeclaredRoute(mount) || (await hasAcmeClients(context, scope, mount));
       for await (const name of iterateNames(
         runtime.createInternalCall(mount.view, call.now, call.signal),
         list.match.route,
@@ -150,10 +151,11 @@ async function* iterateEngineRoles(context: ReportContext, scope: Scope): AsyncG
 
 async function* iterateRoleSecretIds(context: ReportContext, scope: Scope): AsyncGenerator<Candidate> {
   const { runtime, call, visibility } = context;
-  for (const { mount, name, path, data } of visibility.showsAll(scope) ? (await readRoles(context, scope)).all : []) {
-    if (!('bind_secret_id' in data)) continue;
+  for (const { mount, name, path } of visibility.showsAll(scope) ? (await readRoles(context, scope)).all : []) {
+    const scanRole = resolveMount(runtime, scope, 'read', path)?.engine.credentials?.scanRole;
+    if (scanRole === undefined) continue;
     const internal = runtime.createInternalCall(mount, call.now, call.signal);
-    for await (const { accessor, createdMs } of iterateSecretIds(internal, name)) {
+    for await (const { accessor, createdMs } of scanRole(internal, name)) {
       await context.pace();
       yield { path, key: `${path}/${accessor}`, describe: () => ({ name: accessor, createdMs }) };
     }

@@ -23,15 +23,14 @@ import {
 } from '../../../apply/inventory/limits.ts';
 import { getShareFraction, readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { findScope, findTenantId, getTenantId } from '../../../request/scope.ts';
+import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
 import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
-import { appRoles } from '@lockstep/auth/approle/find-role';
-import { accessorIndexKey } from '@lockstep/auth/approle/keys';
 import { tryRecordInBatches } from '../../../request/batches.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import type { Transaction } from '../../../apply/transaction.ts';
 import { reportedJobAttemptsMin } from '../../../telemetry/limits.ts';
+import { findMountedEngine } from '../../../request/resolve-mount.ts';
 
 /** The mount ID of the one use that stands for all of a caller's uses of deleted mounts. No mount has it. */
 const deletedMountId = '(deleted)';
@@ -136,9 +135,8 @@ function isLoginWithDeletedSecretId(runtime: LogWriter, key: string, stableMs: n
   const use = key.startsWith(usePrefix) ? readUse(runtime, key) : undefined;
   if (use?.mount === undefined || use.credentialAccessor === '') return false;
   if (stableMs - use.lastMs < deletedSecretIdRetentionMs) return false;
-  const state = runtime.state(use.mount);
-  const role = appRoles.find(state, use.caller.role);
-  return role === undefined || state.get(accessorIndexKey(role.uid, use.credentialAccessor)) === undefined;
+  const engine = findMountedEngine(getRoutingState(runtime, use.scope.mounts), use.mount)?.engine;
+  return engine?.inventory?.hasAccessor?.(runtime.state(use.mount), use.caller.role, use.credentialAccessor) !== true;
 }
 
 /** Returns the login at a key as a use of its role alone. */

@@ -21,7 +21,6 @@ import { listCallers } from './instances.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
 import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
 import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
-import { function } from './check-place.ts';
 
 /** What a login of the service would result in. */
 export interface ServiceLogin {

@@ -23,7 +23,6 @@ export async function checkPlace(
   return [{ kind: 'place', subject: place.hosts, ...finding }];
 }
 
-
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
 function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
   const invite = `lockstep host invite -group ${group} HOST, and then lockstep agent enroll on that host`;

@@ -1,0 +1,114 @@
+// What routes and engines declare for the access inventory and for containment. An omitted declaration means unknown.
+import type { RemainingItem } from './containment-reports.ts';
+import type { ReadableState } from './state.ts';
+
+/** What a request to a route uses, discloses and issues. */
+export interface RouteDeclaration {
+  /**
+   * What remains of a request after a containment has revoked the caller's linked credentials: nothing, something that an
+   * operator must review, or a secret or credential. If this is undefined, the whole declaration is unknown.
+   */
+  readonly exposes?: 'nothing' | 'review' | Exposure | undefined;
+  /**
+   * The objects that a request consumes, by the field that names each. Reading or writing an object's settings does not
+   * consume it. Bodies are not recorded, so a field outside the path stands for any object of its type.
+   */
+  readonly uses?: { readonly [field: string]: ObjectType } | undefined;
+  /** The credential that the route issues or gives access to, if a client can become another caller with it. */
+  readonly issues?: 'token' | 'secret-id' | 'certificate' | 'svid' | undefined;
+}
+
+export interface ObjectType {
+  readonly kind: 'secret' | 'engine-role' | 'key';
+  /** The start of the path at which an object is written and deleted, such as `roles/`. Its name follows. */
+  readonly folder: string;
+}
+
+/** A stored secret that a route discloses, or a credential that it issues and that Lockstep cannot revoke. */
+export interface Exposure {
+  readonly kind: Exclude<RemainingItem['kind'], 'login' | 'service' | 'change'>;
+  /** The path parameter that names the secret or role. */
+  readonly field: string;
+  /** The storage prefix of these names. */
+  readonly prefix: string;
+  /** Values of other path parameters, with which policies are checked if uses are missing. The default is `*`. */
+  readonly samples?: { readonly [field: string]: readonly string[] };
+  /** Reports whether a request with these path parameters returns only public data. */
+  readonly isExempt?: (parameters: { readonly [field: string]: string }) => boolean;
+  /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if none is exposed. */
+  readonly findTtlSeconds?: (state: ReadableState, name: string, includesStored?: boolean) => number | undefined;
+  /** Returns when an entity's last credential expires, if the engine records that. A use does not show later refreshes. */
+  readonly findExpiryMs?: (state: ReadableState, name: string, entityId: string) => number;
+}
+
+/** Stands for a lifetime without a known bound. It is finite, so that a use can store it. */
+export const unknownTtl: number = 2 ** 40;
+
+/** A function that defines a route, with a shorthand for each constant value of {@link RouteDeclaration.exposes}. */
+export type RouteFactory<Define> = Define & {
+  /** Defines a route that discloses no secret, and that changes nothing or only what a containment revokes. */
+  readonly harmless: Define;
+  /** Defines a route whose requests a containment lists for review, such as a change of settings. */
+  readonly reviewed: Define;
+};
+
+export function withShorthands<Define extends object>(
+  create: (exposes?: 'nothing' | 'review') => Define,
+): RouteFactory<Define> {
+  return Object.assign(create(), { harmless: create('nothing'), reviewed: create('review') });
+}
+
+/** Describes the objects of an engine. Each function takes the state of one mount. */
+export interface EngineInventory {
+  /** Returns a value that changes when a secret or login credential is replaced. Without one, only a dismissal closes its item. */
+  readonly findRevision?: (state: ReadableState, name: string) => string | undefined;
+  /** Reports whether the secret with `revision` is no longer valid. By default, any other revision shows that. */
+  readonly isReplaced?: (state: ReadableState, name: string, revision: string) => boolean;
+  /** Returns why the credential behind an alias may also log in under another alias, or undefined if it cannot. */
+  readonly explainOtherAliases?: (
+    state: ReadableState,
+    alias: string,
+  ) => string | undefined | Promise<string | undefined>;
+  /** Returns the user or role behind an alias. Omit it if another system manages the credentials. */
+  readonly findLogin?: (state: ReadableState, alias: string) => ManagedLogin | undefined;
+  /** Returns the alias of a role's logins, if they share one. */
+  readonly findRoleAlias?: (state: ReadableState, role: string) => string | undefined;
+  /** Reports whether a role still has the credential with a `LoginGrant.credentialAccessor`. */
+  readonly hasAccessor?: (state: ReadableState, role: string, accessor: string) => boolean;
+  /** Set by an engine that stores key-value secrets. */
+  readonly secrets?: SecretCatalog;
+}
+
+export interface ManagedLogin {
+  readonly name: string;
+  /** Relative to the mount. */
+  readonly path: string;
+  /** True if its credential would work again after a containment is released. */
+  readonly needsReplacement: boolean;
+}
+
+export interface SecretCatalog {
+  readonly findSummary: (state: ReadableState, name: string, nowMs: number) => SecretSummary | undefined;
+  /** Yields pages of the names that start with `prefix`. */
+  readonly iterateNames: (state: ReadableState, prefix?: string) => AsyncGenerator<readonly string[]>;
+  /** Reports whether a secret still has the data that a read returned. */
+  readonly isRetained: (
+    state: ReadableState,
+    name: string,
+    read: Pick<SecretSummary, 'version' | 'writtenMs'>,
+  ) => boolean;
+}
+
+/** Times are in milliseconds since the Unix epoch. */
+export interface SecretSummary {
+  /** Creation time. Each write resets it on an unversioned mount. */
+  readonly createdMs: number;
+  /** The current version: 0 if the secret has only metadata, and always 1 on an unversioned mount. */
+  readonly version: number;
+  /** When the current version was written, or 0. With `version`, it identifies a revision, even of a recreated secret. */
+  readonly writtenMs: number;
+  /** Who wrote the current version, if that was recorded. */
+  readonly author: { readonly actor: string; readonly entityId: string; readonly operation: string } | undefined;
+  /** False if the current version is missing, deleted or destroyed. */
+  readonly isReadable: boolean;
+}

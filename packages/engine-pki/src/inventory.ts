@@ -1,0 +1,30 @@
+import { type RouteDeclaration, unknownTtl } from '@lockstep/contract/inventory';
+import type { ReadableState } from '@lockstep/contract/state';
+import { celRolePrefix, rolePrefix } from './keys.ts';
+import { requireRole } from './roles/role-profile.ts';
+
+export const issuesWithRole: RouteDeclaration = {
+  uses: { role: { kind: 'engine-role', folder: 'roles/' } },
+  issues: 'certificate',
+  exposes: {
+    kind: 'certificate',
+    field: 'role',
+    prefix: rolePrefix,
+    samples: { issuer_ref: ['default'] },
+    findTtlSeconds,
+  },
+};
+
+export const issuesWithCelRole: RouteDeclaration = {
+  uses: { role: { kind: 'engine-role', folder: 'cel/roles/' } },
+  issues: 'certificate',
+  // The program decides at each request whether the certificate is stored.
+  exposes: { kind: 'certificate', field: 'role', prefix: celRolePrefix, findTtlSeconds: () => unknownTtl },
+};
+
+function findTtlSeconds(state: ReadableState, name: string, includesStored = false): number | undefined {
+  if (state.get(rolePrefix + name) === undefined) return unknownTtl;
+  const { role } = requireRole(state, name).profile;
+  if (!role.no_store && !includesStored) return undefined;
+  return role.not_after === '' && ['ttl-limited', 'forbid'].includes(role.not_after_bound) ? role.max_ttl : unknownTtl;
+}
