@@ -742,9 +742,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(call, await renew(call, credential)) }),
-    ...(revoke === undefined
-      ? {}
-      : { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
+    ...(revoke && { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
     ...(due === undefined
       ? {}
       : { due: async (call, key) => encode(call, await due(call, key), findTimerRule(timers, key)?.class) }),

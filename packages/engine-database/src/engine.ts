@@ -37,7 +37,7 @@ import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 
-const issueRoute: Route<DatabaseFact> = route({
+const issueRoute: Route<DatabaseFact> = route.harmless({
   operation: 'read',
   path: 'creds/:name',
   uses: { name: { kind: 'engine-role', folder: 'roles/' } },
@@ -47,7 +47,7 @@ const issueRoute: Route<DatabaseFact> = route({
 });
 
 /** Route for testing a role. A Lockstep extension with no Vault equivalent. */
-const tryRoute: Route<DatabaseFact> = route({
+const tryRoute: Route<DatabaseFact> = route.reviewed({
   operation: 'write',
   path: 'try/:name/:role',
   uses: { role: { kind: 'engine-role', folder: 'roles/' } },

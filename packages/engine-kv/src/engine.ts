@@ -78,7 +78,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
     fields: { path: pathField, version },
     handle: readSecret,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'data/:path*',
     summary: 'Write a new version of a secret',
@@ -86,21 +86,21 @@ const secretRoutes: readonly Route<KvFact>[] = [
     exists,
     handle: withEventOnSuccess(createWriteEventBuilder('data-write'), writeSecret),
   }),
-  route({
+  route.reviewed({
     operation: 'patch',
     path: 'data/:path*',
     summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
     handle: withEventOnSuccess(createWriteEventBuilder('data-patch'), patchSecret),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'data/:path*',
     summary: 'Soft-delete the latest version of a secret',
     fields: { path: pathField },
     handle: withEventOnSuccess(createSecretEventBuilder('data-delete', 'data'), deleteLatestVersion),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'subkeys/:path*',
     summary: 'Read the structure of a secret without its values',
@@ -124,7 +124,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
     ['destroy', 'versionsDestroyed', 'Permanently destroy the data of the specified versions'],
   ] as const
 ).map(([name, type, summary]) =>
-  route({
+  route.reviewed({
     operation: 'write',
     path: `${name}/:path*`,
     summary,
@@ -136,7 +136,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
   }),
 );
 
-const importRoute: Route<KvFact> = route({
+const importRoute: Route<KvFact> = route.reviewed({
   operation: 'write',
   path: 'import/:path*',
   restrictedBy: ['data/:path*', 'metadata/:path*'],
@@ -148,14 +148,14 @@ const importRoute: Route<KvFact> = route({
 });
 
 const metadataRoutes: readonly Route<KvFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'metadata/:path*',
     summary: 'List secrets and folders',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: { keys: await listSecrets(call, fields) } } }),
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'detailed-metadata/:path*',
     restrictedBy: ['metadata/:path*'],
@@ -163,14 +163,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecrets) } }),
   }),
-  route({
+  route.harmless({
     operation: 'scan',
     path: 'metadata/:path*',
     summary: 'List secrets recursively',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: buildRecursiveListReply(await listSecretsRecursively(call, fields)) }),
   }),
-  route({
+  route.harmless({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
     restrictedBy: ['metadata/:path*'],
@@ -178,14 +178,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecretsRecursively) } }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'metadata/:path*',
     summary: "Read a secret's versions and settings",
     fields: { path: pathField },
     handle: readSecretMetadata,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'metadata/:path*',
     summary: "Change a secret's settings",
@@ -193,7 +193,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     exists,
     handle: withEventOnSuccess(createSecretEventBuilder('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
   }),
-  route({
+  route.reviewed({
     operation: 'patch',
     path: 'metadata/:path*',
     summary: "Update a secret's settings with a JSON merge patch (RFC 7396)",
@@ -204,7 +204,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     },
     handle: withEventOnSuccess(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'metadata/:path*',
     summary: 'Permanently delete a secret and all its versions',
@@ -214,14 +214,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
 ];
 
 const configRoutes: readonly Route<KvFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config',
     summary: "Read the mount's settings",
     fields: {},
     handle: readMountSettings,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config',
     summary: "Change the mount's settings",
@@ -240,7 +240,7 @@ function rejectUnprefixedPath(): Decision<KvFact> {
 
 const pathHintRoutes: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'list', 'scan'] as const).map(
   (operation) =>
-    route({
+    route.reviewed({
       operation,
       path: ':path*',
       summary: 'Reject a path without a KV v2 prefix',

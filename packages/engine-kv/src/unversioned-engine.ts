@@ -69,7 +69,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       fields,
       handle: readSecret,
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: ':path*',
       summary: 'Create or replace a secret',
@@ -77,21 +77,21 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
       handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: ':path*',
       summary: 'Delete a secret',
       fields,
       handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: ':path*',
       summary: 'List secrets and folders',
       fields: listSecretsFields,
       handle: async (call, request) => ({ reply: { data: { keys: await listSecrets(call, request) } } }),
     }),
-    route({
+    route.harmless({
       operation: 'scan',
       path: ':path*',
       summary: 'List secrets recursively',

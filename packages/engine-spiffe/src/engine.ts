@@ -56,7 +56,7 @@ function issuesSvid(kind: 'x509-svid' | 'jwt-svid'): RouteDeclaration {
 }
 
 const createListRoute = (path: string, prefix: string, summary: string): Route<SpiffeFact> =>
-  route({
+  route.harmless({
     operation: 'list',
     path,
     summary,
@@ -66,28 +66,28 @@ const createListRoute = (path: string, prefix: string, summary: string): Route<S
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<SpiffeFact>[] = [
-  route({ operation: 'write', path: 'config', summary: 'Configure the trust domain', fields: configFields, form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] }, handle: withBundleEvent(writeConfig) }),
-  route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
+  route.reviewed({ operation: 'write', path: 'config', summary: 'Configure the trust domain', fields: configFields, form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] }, handle: withBundleEvent(writeConfig) }),
+  route.harmless({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   createListRoute('role', rolePrefix, 'List roles'),
-  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: roleNameFields, handle: readRole }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: roleNameFields, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
+  route.reviewed({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
+  route.harmless({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: roleNameFields, handle: readRole }),
+  route.reviewed({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: roleNameFields, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
   route({ operation: 'write', path: 'role/:name/mintx509', ...issuesSvid('x509-svid'), summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, handle: mintX509 }),
   route({ operation: 'write', path: 'role/:name/mintjwt', ...issuesSvid('jwt-svid'), summary: 'Mint a JWT-SVID', fields: mintJwtFields, allowedWhenDiskFull: true, handle: mintJwt }),
-  route({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
-  route({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),
-  route({ operation: 'read', path: 'trust_bundle/map', summary: 'Read the bundles of this trust domain and the federated ones', fields: {}, handle: readBundleMap }),
-  route({ operation: 'write', path: 'trust_bundle/report', summary: 'Report the trust bundle that the caller holds', fields: bundleReportFields, handle: reportBundle }),
-  route({ operation: 'delete', path: 'trust_bundle/report', summary: "Withdraw the caller's report of the trust bundle", fields: reporterFields, handle: deleteBundleReport }),
-  route({ operation: 'read', path: '.well-known/openid-configuration', summary: 'Read the OIDC discovery document', fields: {}, isPublic: true, handle: readOidcConfiguration }),
-  route({ operation: 'read', path: '.well-known/keys', summary: 'Read the public keys that verify JWT-SVIDs', fields: {}, isPublic: true, handle: readOidcKeys }),
-  route({ operation: 'list', path: 'issuers', summary: 'List the issuers in the trust bundle', fields: {}, handle: listIssuerDetails }),
-  route({ operation: 'read', path: 'rotation', summary: 'Read the stage and the next step of key rotation', fields: {}, handle: readRotation }),
-  route({ operation: 'write', path: 'rotation/taint', summary: 'Replace all keys at once, which invalidates every SVID', fields: {}, needsSudo: true, allowedWhenDiskFull: true, isPriority: true, handle: withBundleEvent(taintIssuers) }),
+  route.harmless({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
+  route.harmless({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),
+  route.harmless({ operation: 'read', path: 'trust_bundle/map', summary: 'Read the bundles of this trust domain and the federated ones', fields: {}, handle: readBundleMap }),
+  route.harmless({ operation: 'write', path: 'trust_bundle/report', summary: 'Report the trust bundle that the caller holds', fields: bundleReportFields, handle: reportBundle }),
+  route.harmless({ operation: 'delete', path: 'trust_bundle/report', summary: "Withdraw the caller's report of the trust bundle", fields: reporterFields, handle: deleteBundleReport }),
+  route.harmless({ operation: 'read', path: '.well-known/openid-configuration', summary: 'Read the OIDC discovery document', fields: {}, isPublic: true, handle: readOidcConfiguration }),
+  route.harmless({ operation: 'read', path: '.well-known/keys', summary: 'Read the public keys that verify JWT-SVIDs', fields: {}, isPublic: true, handle: readOidcKeys }),
+  route.harmless({ operation: 'list', path: 'issuers', summary: 'List the issuers in the trust bundle', fields: {}, handle: listIssuerDetails }),
+  route.harmless({ operation: 'read', path: 'rotation', summary: 'Read the stage and the next step of key rotation', fields: {}, handle: readRotation }),
+  route.reviewed({ operation: 'write', path: 'rotation/taint', summary: 'Replace all keys at once, which invalidates every SVID', fields: {}, needsSudo: true, allowedWhenDiskFull: true, isPriority: true, handle: withBundleEvent(taintIssuers) }),
   createListRoute('federation', federationPrefix, 'List federated trust domains'),
-  route({ operation: 'write', path: 'federation/:domain', summary: 'Federate with a trust domain, and fetch its bundle', fields: federationFields, form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] }, needsMainThread: true, exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined, handle: writeFederation }),
-  route({ operation: 'read', path: 'federation/:domain', summary: 'Read the settings and the state of a federation', fields: domainFields, handle: readFederation }),
-  route({ operation: 'delete', path: 'federation/:domain', summary: 'Stop trusting a federated domain', fields: domainFields, handle: (_call, { domain }) => buildDeletion([{ type: 'federationDeleted', trustDomain: domain }]) }),
+  route.reviewed({ operation: 'write', path: 'federation/:domain', summary: 'Federate with a trust domain, and fetch its bundle', fields: federationFields, form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] }, needsMainThread: true, exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined, handle: writeFederation }),
+  route.harmless({ operation: 'read', path: 'federation/:domain', summary: 'Read the settings and the state of a federation', fields: domainFields, handle: readFederation }),
+  route.reviewed({ operation: 'delete', path: 'federation/:domain', summary: 'Stop trusting a federated domain', fields: domainFields, handle: (_call, { domain }) => buildDeletion([{ type: 'federationDeleted', trustDomain: domain }]) }),
 ];
 
 export const spiffe: Engine = defineEngine<SpiffeFact>({

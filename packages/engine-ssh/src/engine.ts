@@ -52,14 +52,14 @@ const publicKeyReply = (publicKey: string): Reply => ({
 });
 
 const caRoutes: readonly Route<SshFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config/ca',
     summary: 'Read the public key of the default issuer',
     fields: {},
     handle: (call) => ({ reply: { data: formatIssuer(requireIssuer(call, 'default')) } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config/ca',
     aliasOf: 'issuers/import',
@@ -68,14 +68,14 @@ const caRoutes: readonly Route<SshFact>[] = [
     form: { update: 'none', common: ['key_type', 'private_key', 'public_key'] },
     handle: (call, request) => addIssuer(call, request, { isDefault: true }),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'config/ca',
     summary: 'Delete all issuers',
     fields: {},
     handle: removeAllIssuers,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'public_key',
     summary: "Read the default issuer's public key in OpenSSH format",
@@ -87,7 +87,7 @@ const caRoutes: readonly Route<SshFact>[] = [
 
 const issuers: readonly Route<SshFact>[] = [
   importIssuerRoute,
-  route({
+  route.harmless({
     operation: 'list',
     path: 'issuers',
     summary: 'List the issuers',
@@ -95,7 +95,7 @@ const issuers: readonly Route<SshFact>[] = [
     handle: listIssuers,
   }),
   ...withAliases(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'issuers/import',
       summary: 'Generate or import an issuer',
@@ -104,14 +104,14 @@ const issuers: readonly Route<SshFact>[] = [
     }),
     'issuers/import/:issuer_name',
   ),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'issuer/:issuer_ref',
     summary: 'Read an issuer',
     fields: reference,
     handle: (call, request) => ({ reply: { data: formatIssuer(requireIssuer(call, request.issuer_ref)) } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'issuer/:issuer_ref',
     summary: 'Rename an issuer',
@@ -121,14 +121,14 @@ const issuers: readonly Route<SshFact>[] = [
     },
     handle: renameIssuer,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'issuer/:issuer_ref',
     summary: 'Delete an issuer',
     fields: reference,
     handle: removeIssuer,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'issuer/:issuer_ref/public_key',
     summary: "Read an issuer's public key in OpenSSH format",
@@ -136,7 +136,7 @@ const issuers: readonly Route<SshFact>[] = [
     isPublic: true,
     handle: (call, request) => ({ reply: publicKeyReply(requireIssuer(call, request.issuer_ref).publicKey) }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config/issuers',
     summary: "Read the default issuer's ID",
@@ -147,7 +147,7 @@ const issuers: readonly Route<SshFact>[] = [
       return { reply: { data: { default: defaultId } } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config/issuers',
     summary: 'Set the default issuer',
@@ -159,7 +159,7 @@ const issuers: readonly Route<SshFact>[] = [
 ];
 
 const roles: readonly Route<SshFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'roles',
     summary: 'List the roles',
@@ -173,7 +173,7 @@ const roles: readonly Route<SshFact>[] = [
       return { reply: { data: { keys, key_info: Object.fromEntries(keyInfo) } } };
     },
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'roles/:role',
     summary: 'Read a role',
@@ -183,7 +183,7 @@ const roles: readonly Route<SshFact>[] = [
       return { reply: role === undefined ? {} : { data: formatRole(role) } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'roles/:role',
     summary: 'Write a role',
@@ -200,7 +200,7 @@ const roles: readonly Route<SshFact>[] = [
     },
     handle: writeRole,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'roles/:role',
     summary: 'Delete a role',
@@ -231,7 +231,7 @@ const certificates: readonly Route<SshFact>[] = [
 ];
 
 const passwords: readonly Route<SshFact>[] = [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'creds/:role',
     uses,
@@ -243,7 +243,7 @@ const passwords: readonly Route<SshFact>[] = [
     },
     handle: generateOtp,
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'verify',
     summary: 'Verify and consume a one-time password',
@@ -253,14 +253,14 @@ const passwords: readonly Route<SshFact>[] = [
     onRepeat: 'supersede',
     handle: verifyOtp,
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'lookup',
     summary: 'List the OTP roles that allow an IP address',
     fields: { ip },
     handle: findRolesByAddress,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config/zeroaddress',
     summary: 'Read the roles that allow any IP address',
@@ -270,7 +270,7 @@ const passwords: readonly Route<SshFact>[] = [
       return { reply: chosen === undefined ? {} : { data: { roles: chosen } } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config/zeroaddress',
     summary: 'Set the roles that allow any IP address',
@@ -282,7 +282,7 @@ const passwords: readonly Route<SshFact>[] = [
       return { facts: [{ type: 'zeroAddressRolesSet', roles: request.roles }], reply: {} };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'config/zeroaddress',
     summary: 'Clear the list of roles that allow any IP address',

@@ -26,14 +26,14 @@ interface SettingsRequest {
 
 /** Vault-compatible routes for the autopilot configuration. The server implements the route for member health. */
 export const autopilotRoutes: readonly Route<SystemFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'storage/raft/autopilot/configuration',
     summary: 'Read the autopilot configuration',
     fields: {},
     handle: (call) => ({ reply: { data: formatSettings(readAutopilotSettings(call.state)) } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'storage/raft/autopilot/configuration',
     summary: 'Update the autopilot configuration; omitted fields are unchanged',

@@ -44,7 +44,7 @@ export interface LocatedPath {
 type DescendantLocator = (call: Call, path: string) => LocatedPath | undefined;
 
 const createUiMountRoutes = (locate: DescendantLocator): readonly Route<SystemFact>[] => [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'internal/ui/mounts',
     summary: 'List the secrets engines and auth methods that are visible to the caller',
@@ -59,7 +59,7 @@ const createUiMountRoutes = (locate: DescendantLocator): readonly Route<SystemFa
       },
     }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'internal/ui/mounts/:path*',
     summary: 'Look up the mount that contains a path (the preflight request of the kv commands)',

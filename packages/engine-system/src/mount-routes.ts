@@ -119,7 +119,7 @@ function createClassRoutes(
   // Managing auth methods requires sudo, as in Vault.
   const needsSudo = engineClass === 'auth';
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: routePath,
       summary: `List the mounted ${label}s`,
@@ -137,7 +137,7 @@ function createClassRoutes(
       },
     }),
     ...createSettingsRoutes(engineClass, available, { prefix: routePath, needsSudo }, plugins),
-    route({
+    route.reviewed({
       operation: 'write',
       path: `${routePath}/:path*`,
       summary: `Mount an ${label}`,
@@ -146,7 +146,7 @@ function createClassRoutes(
       form: { common: ['type'], properties: { type: { enum: listMountTypes(engineClass, available) } } },
       handle: (call, fields) => enableMount(call, toEnableOptions(engineClass, fields), available, plugins),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: `${routePath}/:path*`,
       summary: `Unmount an ${label}, revoke its credentials and delete its data`,
@@ -184,7 +184,7 @@ function createSettingsRoutes(
     return findBuiltInMount(call, target) ?? requireMount(call, target);
   };
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: `${prefix}/:path*`,
       summary: `Read an ${label}'s mount`,
@@ -192,7 +192,7 @@ function createSettingsRoutes(
       fields: { path },
       handle: (call, fields) => ({ reply: { data: formatMount(read(call, fields), plugins) } }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: `${prefix}/:path*/tune`,
       summary: `Read an ${label}'s effective settings`,
@@ -200,7 +200,7 @@ function createSettingsRoutes(
       fields: { path },
       handle: (call, fields) => ({ reply: { data: formatMountTuning(read(call, fields)) } }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: `${prefix}/:path*/tune`,
       summary: `Update an ${label}'s settings`,
@@ -234,7 +234,7 @@ function createAuthAliasRoutes(
       restrictedBy: [alias.path.slice('mounts/'.length)],
     })),
     ...(['write', 'delete'] as const).map((operation) =>
-      route({
+      route.reviewed({
         operation,
         path: 'mounts/auth/:path*',
         summary: 'Refuse to enable or disable an auth method',

@@ -64,7 +64,7 @@ function readRemountStatus(call: Call, migration: string): Decision<SystemFact> 
 }
 
 export const remountRoutes: readonly Route<SystemFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'remount',
     summary: 'Move a mount and its data to another path',
@@ -75,7 +75,7 @@ export const remountRoutes: readonly Route<SystemFact>[] = [
     },
     handle: moveMount,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'remount/status/:migration_id',
     summary: 'Read the status of a remount',

@@ -12,7 +12,7 @@ const route = createRouteFactory<SystemFact>();
 const backupPaths = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
 
 export const keyShareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.flatMap((path) => [
-  route({
+  route.reviewed({
     operation: 'read',
     path,
     aliasOf: backupPaths[0],
@@ -30,7 +30,7 @@ export const keyShareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.fl
       };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path,
     aliasOf: backupPaths[0],

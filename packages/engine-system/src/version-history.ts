@@ -33,7 +33,7 @@ export function appendVersionHistory(state: WritableState, entry: LeaderVersion)
 const route = createRouteFactory<SystemFact>();
 
 export const versionRoutes: readonly Route<SystemFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'version-history',
     summary: 'List the versions that the cluster has run, with their installation times',

@@ -26,7 +26,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   vaultFields: [ignoreVaultFields('code/*', 'expire_time generated period')],
   secretFields: ['barcode'],
   routes: [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'keys',
       summary: 'List the keys',
@@ -35,7 +35,7 @@ export const totp: Engine = defineEngine<TotpFact>({
         reply: { data: { keys: await listPage(call.state, totpRecordPrefix, page, keysPerListResponseMax) } },
       }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'keys/:name',
       summary: 'Read the parameters of a key, without its secret',
@@ -47,7 +47,7 @@ export const totp: Engine = defineEngine<TotpFact>({
         return { reply: { data: { account_name, algorithm, digits, issuer, period } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'keys/:name',
       summary: 'Generate or import a key',
@@ -59,14 +59,14 @@ export const totp: Engine = defineEngine<TotpFact>({
       },
       handle: writeKey,
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'keys/:name',
       summary: 'Delete a key',
       fields: name,
       handle: (_call, request) => ({ facts: [{ type: 'keyDeleted', name: request.name }], reply: {} }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'code/:name',
       uses: { name: { kind: 'key', folder: 'keys/' } },
@@ -74,7 +74,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       fields: name,
       handle: generateCurrentCode,
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'code/:name',
       uses: { name: { kind: 'key', folder: 'keys/' } },

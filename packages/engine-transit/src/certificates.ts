@@ -27,7 +27,7 @@ const route = createRouteFactory<TransitFact>();
 const keyFields = { name: keyNameField, version: keyVersionField };
 
 export const certificateRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/csr',
     uses: { name: transitKey },
@@ -42,7 +42,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
     },
     handle: createCsr,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/set-certificate',
     summary: "Store a key's certificate chain",

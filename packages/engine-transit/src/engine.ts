@@ -64,7 +64,7 @@ const externalKeyField = textField({
 });
 
 const keys: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'keys',
     summary: 'List the keys',
@@ -73,7 +73,7 @@ const keys: readonly Route<TransitFact>[] = [
       reply: { data: { keys: await listPage(call.state, keySettingsPrefix, request, keysPerListResponseMax) } },
     }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'keys/:name',
     summary: "Read a key's metadata and public keys",
@@ -85,7 +85,7 @@ const keys: readonly Route<TransitFact>[] = [
       };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name',
     summary: 'Create a key if it does not exist',
@@ -124,14 +124,14 @@ const keys: readonly Route<TransitFact>[] = [
     },
     handle: createKey,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'keys/:name',
     summary: 'Permanently delete a key and all its versions; requires deletion_allowed',
     fields: { name: keyNameField },
     handle: deleteKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/config',
     summary: "Change a key's settings",
@@ -149,7 +149,7 @@ const keys: readonly Route<TransitFact>[] = [
     form: { update: 'merge' },
     handle: configureKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/rotate',
     summary: 'Rotate a key',
@@ -159,21 +159,21 @@ const keys: readonly Route<TransitFact>[] = [
       return rotateKey(call, request);
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/trim',
     summary: 'Permanently delete old key versions',
     fields: { name: keyNameField, min_available_version: minVersion('Oldest version to retain') },
     handle: trimKey,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'keys/:name/soft-delete',
     summary: 'Soft-delete a key, disabling it until it is restored',
     fields: { name: keyNameField },
     handle: (call, { name }) => softDeleteKey(call, name, true),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/soft-delete-restore',
     summary: 'Restore a soft-deleted key',
@@ -183,28 +183,28 @@ const keys: readonly Route<TransitFact>[] = [
 ];
 
 const importExportRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'wrapping_key',
     summary: 'Read the public wrapping key for imports',
     fields: {},
     handle: getOrCreateWrappingKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/import',
     summary: 'Import a key',
     fields: importKeyFields,
     handle: importKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/import_version',
     summary: 'Import the next version of an imported key',
     fields: importVersionFields,
     handle: importKeyVersion,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'derive-key/:name',
     uses: { base_key_name: transitKey },
@@ -246,7 +246,7 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     handle: backupKey,
   }),
   ...withAliases(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'restore',
       summary: 'Restore a key from a backup',
@@ -259,7 +259,7 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
 ];
 
 const cryptoRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'encrypt/:name',
     uses: { name: transitKey },
@@ -269,7 +269,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     exists: (call, { name }) => readKeySettings(call.state, name) !== undefined,
     handle: encrypt,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'decrypt/:name',
     uses: { name: transitKey },
@@ -277,7 +277,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     fields: decryptFields,
     handle: decrypt,
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'rewrap/:name',
     uses: { name: transitKey },
@@ -285,7 +285,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     fields: rewrapFields,
     handle: rewrap,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'datakey/:plaintext/:name',
     uses: { name: transitKey },
@@ -294,7 +294,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     handle: generateDataKey,
   }),
   ...withAlgorithm(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'sign/:name',
       uses: { name: transitKey },
@@ -304,7 +304,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     }),
   ),
   ...withAlgorithm(
-    route({
+    route.harmless({
       operation: 'write',
       path: 'verify/:name',
       uses: { name: transitKey },
@@ -314,7 +314,7 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     }),
   ),
   ...withAlgorithm(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'hmac/:name',
       uses: { name: transitKey },
@@ -323,9 +323,11 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
       handle: generateHmac,
     }),
   ),
-  ...withAlgorithm(route({ operation: 'write', path: 'hash', summary: 'Hash', fields: hashFields, handle: hashInput })),
+  ...withAlgorithm(
+    route.harmless({ operation: 'write', path: 'hash', summary: 'Hash', fields: hashFields, handle: hashInput }),
+  ),
   ...withAliases(
-    route({
+    route.harmless({
       operation: 'write',
       path: 'random',
       summary: 'Generate random bytes',

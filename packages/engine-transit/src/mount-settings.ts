@@ -7,14 +7,14 @@ import { readMountSettings } from './records.ts';
 const route = createRouteFactory<TransitFact>();
 
 export const settingsRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config/keys',
     summary: "Read the mount's settings",
     fields: {},
     handle: (call) => ({ reply: { data: { disable_upsert: readMountSettings(call.state).disableUpsert } } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config/keys',
     summary: "Change the mount's settings",
@@ -31,14 +31,14 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
 
 /** Compatibility routes for Vault's key cache size. Lockstep uses one shared, bounded state cache instead. */
 export const cacheConfigRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'cache-config',
     summary: 'Read the key cache size (always 0)',
     fields: {},
     handle: () => ({ reply: { data: { size: 0 } } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'cache-config',
     summary: 'Set the key cache size (only 0 is accepted)',

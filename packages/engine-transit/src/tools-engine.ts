@@ -16,11 +16,17 @@ export const toolsEngine: Engine = defineEngine<never>({
   standby: { ordinaryWrites: ['*'] },
   routes: [
     ...withAliases(
-      route({ operation: 'write', path: 'tools/hash', summary: 'Hash', fields: hashFields, handle: hashInput }),
+      route.harmless({
+        operation: 'write',
+        path: 'tools/hash',
+        summary: 'Hash',
+        fields: hashFields,
+        handle: hashInput,
+      }),
       'tools/hash/:urlalgorithm',
     ),
     ...withAliases(
-      route({
+      route.harmless({
         operation: 'write',
         path: 'tools/random',
         summary: 'Generate random bytes',

@@ -15,4 +15,3 @@ export async function readPodFile(environment: NodeEnvironment, name: string): P
   const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();
   return text === '' ? undefined : text;
 }
-

@@ -66,7 +66,7 @@ function formatOptions({ allowsSlashes }: PolicySource): JsonObject {
 /** Creates the policy routes under `path`. Vault's legacy endpoint returns the text as `rules` instead of `policy`. */
 function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): readonly Route<PolicyFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'Read a policy',
@@ -78,7 +78,7 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
         return { reply: { data: { name: normalizedName, [textProperty]: policy.text, ...formatOptions(policy) } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Create or replace a policy',
@@ -96,8 +96,8 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
         return { ...decision, reply: { warnings } };
       },
     }),
-    route({ operation: 'delete', path, summary: 'Delete a policy', fields: { name }, handle: deletePolicy }),
-    route({
+    route.reviewed({ operation: 'delete', path, summary: 'Delete a policy', fields: { name }, handle: deletePolicy }),
+    route.harmless({
       operation: 'list',
       path,
       summary: 'List the policies in a folder',
@@ -129,7 +129,7 @@ function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
 }
 
 const routes: readonly Route<PolicyFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'policies/acl',
     summary: 'List the policies',
@@ -138,7 +138,7 @@ const routes: readonly Route<PolicyFact>[] = [
   }),
   ...createPolicyRoutes('policies/acl/:name*', 'policy'),
   ...(['read', 'list'] as const).map((operation) =>
-    route({
+    route.harmless({
       operation,
       path: 'policy',
       aliasOf: 'policies/acl',
@@ -152,7 +152,7 @@ const routes: readonly Route<PolicyFact>[] = [
     }),
   ),
   ...createPolicyRoutes('policy/:name*', 'rules').map((legacy) => ({ ...legacy, aliasOf: 'policies/acl/:name*' })),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'policies/detailed/acl/:name*',
     restrictedBy: ['policies/acl/:name*'],

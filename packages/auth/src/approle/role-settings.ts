@@ -39,7 +39,7 @@ function getDefaultValue(name: SettingName): unknown {
 }
 
 function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFact> {
-  return route({
+  return route.harmless({
     operation: 'read',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],
@@ -51,7 +51,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
 
 function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleFact> {
   const own = Object.fromEntries(names.map((name) => [name, roleFields[name]]));
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],
@@ -69,7 +69,7 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
 }
 
 function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[]]): Route<AppRoleFact> {
-  return route({
+  return route.reviewed({
     operation: 'delete',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],

@@ -39,21 +39,21 @@ const listUnder =
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<AwsFact>[] = [
-  route({ operation: 'write', path: 'config/client', summary: 'Configure the AWS endpoints and credentials', fields: clientConfigFields, exists: (call) => call.state.get(clientConfigKey) !== undefined, form: { update: 'merge', common: ['iam_server_id_header_value', 'access_key', 'secret_key'] }, handle: writeClientConfig }),
-  route({ operation: 'read', path: 'config/client', summary: 'Read the client configuration, without the secret key', fields: {}, handle: readClientConfig }),
-  route({ operation: 'delete', path: 'config/client', summary: 'Delete the client configuration', fields: {}, handle: () => ({ facts: [{ type: 'clientConfigDeleted' }], reply: {} }) }),
-  route({ operation: 'write', path: 'config/identity', summary: 'Configure the name and metadata of aliases', fields: identityConfigFields, handle: writeIdentityConfig }),
-  route({ operation: 'read', path: 'config/identity', summary: 'Read the identity configuration', fields: {}, handle: readIdentityConfig }),
-  route({ operation: 'list', path: 'config/sts', summary: 'List the accounts that have a role to assume', fields: paginationFields, handle: listUnder(accountRolePrefix) }),
-  route({ operation: 'write', path: 'config/sts/:account_id', summary: 'Set the role to assume for lookups in an account', fields: accountRoleFields, exists: (call, { account_id }) => findAccountRole(call.state, account_id) !== undefined, form: { noun: 'STS role' }, handle: writeAccountRole }),
-  route({ operation: 'read', path: 'config/sts/:account_id', summary: "Read an account's role", fields: accountFields, handle: readAccountRole }),
-  route({ operation: 'delete', path: 'config/sts/:account_id', summary: "Delete an account's role", fields: accountFields, handle: deleteAccountRole }),
-  route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
-  route({ operation: 'list', path: 'roles', aliasOf: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
-  route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, form: { update: 'merge', common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...tokenFormFields] }, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }) }),
-  route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]) }),
-  route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),
+  route.reviewed({ operation: 'write', path: 'config/client', summary: 'Configure the AWS endpoints and credentials', fields: clientConfigFields, exists: (call) => call.state.get(clientConfigKey) !== undefined, form: { update: 'merge', common: ['iam_server_id_header_value', 'access_key', 'secret_key'] }, handle: writeClientConfig }),
+  route.harmless({ operation: 'read', path: 'config/client', summary: 'Read the client configuration, without the secret key', fields: {}, handle: readClientConfig }),
+  route.reviewed({ operation: 'delete', path: 'config/client', summary: 'Delete the client configuration', fields: {}, handle: () => ({ facts: [{ type: 'clientConfigDeleted' }], reply: {} }) }),
+  route.reviewed({ operation: 'write', path: 'config/identity', summary: 'Configure the name and metadata of aliases', fields: identityConfigFields, handle: writeIdentityConfig }),
+  route.harmless({ operation: 'read', path: 'config/identity', summary: 'Read the identity configuration', fields: {}, handle: readIdentityConfig }),
+  route.harmless({ operation: 'list', path: 'config/sts', summary: 'List the accounts that have a role to assume', fields: paginationFields, handle: listUnder(accountRolePrefix) }),
+  route.reviewed({ operation: 'write', path: 'config/sts/:account_id', summary: 'Set the role to assume for lookups in an account', fields: accountRoleFields, exists: (call, { account_id }) => findAccountRole(call.state, account_id) !== undefined, form: { noun: 'STS role' }, handle: writeAccountRole }),
+  route.harmless({ operation: 'read', path: 'config/sts/:account_id', summary: "Read an account's role", fields: accountFields, handle: readAccountRole }),
+  route.reviewed({ operation: 'delete', path: 'config/sts/:account_id', summary: "Delete an account's role", fields: accountFields, handle: deleteAccountRole }),
+  route.harmless({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
+  route.harmless({ operation: 'list', path: 'roles', aliasOf: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
+  route.reviewed({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, form: { update: 'merge', common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...tokenFormFields] }, handle: writeRole }),
+  route.harmless({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }) }),
+  route.reviewed({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]) }),
+  route.harmless({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),
 ];
 
 export const aws: Engine = defineEngine<AwsFact>({

@@ -148,7 +148,7 @@ function requireCrl(call: Call, name: string): StoredCrl {
 const nameFields = { name: roleNameField };
 
 export const crlRoutes: readonly Route<CertFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'crls',
     summary: 'List CRLs',
@@ -159,7 +159,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
       return { reply: { data: { keys: keys.map((key) => key.slice(crlPrefix.length)) } } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'crls/:name',
     summary: 'Add or replace a CRL, inline or by URL',
@@ -171,7 +171,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     form: { update: 'none' },
     handle: writeCrl,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'crls/:name',
     summary: 'Read the serial numbers in a CRL',
@@ -200,7 +200,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     },
     handle: importCrl,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'crls/:name',
     summary: 'Delete a CRL',

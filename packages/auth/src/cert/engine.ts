@@ -27,14 +27,14 @@ export const cert: Engine = defineEngine<CertFact>({
   routes: [
     ...configRoutes,
     ...crlRoutes,
-    route({
+    route.harmless({
       operation: 'list',
       path: 'certs',
       summary: 'List certificate roles',
       fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'certs/:name',
       summary: 'Create or update a role that trusts a CA or a single certificate',
@@ -46,21 +46,21 @@ export const cert: Engine = defineEngine<CertFact>({
       },
       handle: writeCertRole,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'certs/:name',
       summary: 'Read a certificate role',
       fields: nameFields,
       handle: (call, fields) => ({ reply: { data: formatCertRole(certRoles.require(call.state, fields.name)) } }),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'certs/:name',
       summary: 'Delete a certificate role',
       fields: nameFields,
       handle: (_call, fields) => ({ facts: [{ type: 'certificateDeleted', name: fields.name }], reply: {} }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'login',
       summary: "Log in with the connection's client certificate",

@@ -33,7 +33,7 @@ function writeConfig(call: Call, input: ConfigInput): Decision<CertFact> {
 }
 
 export const configRoutes: readonly Route<CertFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config',
     summary: 'Update the cert auth configuration',
@@ -47,7 +47,7 @@ export const configRoutes: readonly Route<CertFact>[] = [
     form: { update: 'merge' },
     handle: writeConfig,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config',
     summary: 'Read the cert auth configuration',

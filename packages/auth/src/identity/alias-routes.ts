@@ -181,7 +181,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
   };
   return [
     ...[basePath, `${basePath}/id/:id`].map((path) =>
-      route({
+      route.reviewed({
         operation: 'write',
         path,
         restrictedBy: [`${isOfGroup ? 'group' : 'entity'}-alias/id/:id`],
@@ -191,7 +191,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
         handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),
-    route({
+    route.harmless({
       operation: 'read',
       path: `${basePath}/id/:id`,
       summary: 'Read an alias',
@@ -202,14 +202,14 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
         return { reply: { data: formatAlias(call, alias) } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: `${basePath}/id/:id`,
       summary: 'Delete an alias',
       fields: { id: fields.id },
       handle: (call, input) => deleteAlias(call, findAlias(call, input.id)),
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: `${basePath}/id`,
       summary: 'List aliases',

@@ -91,7 +91,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     ...roleRoutes,
     ...tokenRoutes,
     ...oidcProviderRoutes,
-    route({
+    route.harmless({
       operation: 'write',
       path: 'lookup/entity',
       restrictedBy: ['entity/id/:id', 'entity/name/:name'],
@@ -102,7 +102,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
         return { reply: found === undefined ? {} : { data: formatEntity(call, found) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'lookup/group',
       restrictedBy: ['group/id/:id', 'group/name/:name'],

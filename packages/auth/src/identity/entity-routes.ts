@@ -87,7 +87,7 @@ async function findEntitiesWithPolicies(
 }
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
-  route({
+  route.harmless({
     operation: 'list',
     path: `entity/${by}`,
     summary: `List entities by ${by}`,
@@ -105,7 +105,7 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
 );
 
 export const entityRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'entity',
     restrictedBy: ['entity/id/:id', 'entity/name/:name'],
@@ -113,7 +113,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     fields: { id, name, ...settings },
     handle: writeEntity,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'entity/name/:name',
     summary: 'Create or update an entity by name',
@@ -121,7 +121,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     form: { noun: 'entity', update: 'merge', common: ['policies', 'metadata', 'disabled'] },
     handle: (call, fields) => writeEntity(call, { ...fields, id: '' }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'entity/id/:id',
     restrictedBy: ['entity/name/:name'],
@@ -130,35 +130,35 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     form: { hidden: true },
     handle: writeEntity,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'entity/name/:name',
     summary: 'Read an entity by name',
     fields: { name },
     handle: (call, fields) => replyWithEntity(call, findEntityByName(call.state, fields.name)),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'entity/id/:id',
     summary: 'Read an entity by ID',
     fields: { id },
     handle: (call, fields) => replyWithEntity(call, readEntity(call.state, fields.id)),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'entity/name/:name',
     summary: 'Delete an entity and its aliases by name',
     fields: { name },
     handle: (call, fields) => remove(findEntityByName(call.state, fields.name)),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'entity/id/:id',
     summary: 'Delete an entity and its aliases by ID',
     fields: { id },
     handle: (call, fields) => remove(readEntity(call.state, fields.id)),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'entity/batch-delete',
     restrictedBy: ['entity/id/:entity_ids'],
@@ -171,7 +171,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
           .map((entityId): IdentityFact => ({ type: 'entityRemoved', id: entityId })),
       ),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'entity/merge',
     restrictedBy: ['entity/id/:from_entity_ids', 'entity/id/:to_entity_id'],
@@ -179,7 +179,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     fields: entityMergeFields,
     handle: mergeEntities,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'entity/with-policies',
     restrictedBy: ['entity/name/'],

@@ -148,7 +148,7 @@ const remove = (found: Group | undefined): Decision<IdentityFact> =>
   buildDeletion(found === undefined ? [] : [{ type: 'groupRemoved', id: found.id }]);
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
-  route({
+  route.harmless({
     operation: 'list',
     path: `group/${by}`,
     summary: `List groups by ${by}`,
@@ -179,8 +179,10 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
       restrictedBy: ['group/name/:name'],
       form: { hidden: true },
     },
-  ].map((names) => route({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup })),
-  route({
+  ].map((names) =>
+    route.reviewed({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup }),
+  ),
+  route.reviewed({
     operation: 'write',
     path: 'group/name/:name',
     summary: 'Create or update a group by name',
@@ -197,28 +199,28 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     },
     handle: async (call, fields) => await writeGroup(call, { ...fields, id: '' }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'group/name/:name',
     summary: 'Read a group by name',
     fields: { name },
     handle: async (call, fields) => await replyWithGroup(call, findGroupByName(call.state, fields.name)),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'group/id/:id',
     summary: 'Read a group by ID',
     fields: { id },
     handle: async (call, fields) => await replyWithGroup(call, readGroup(call.state, fields.id)),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'group/name/:name',
     summary: 'Delete a group by name',
     fields: { name },
     handle: (call, fields) => remove(findGroupByName(call.state, fields.name)),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'group/id/:id',
     summary: 'Delete a group by ID',

@@ -33,7 +33,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   ],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'config',
       summary: 'Configure the LDAP connection and searches',
@@ -41,7 +41,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
       form: { update: 'merge', common: ['url', 'binddn', 'bindpass', 'userdn', 'userattr', 'groupdn', 'certificate'] },
       handle: writeConfig,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'config',
       summary: 'Read the LDAP configuration',
@@ -49,7 +49,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
       handle: readConfig,
     }),
     ...policyRoutes,
-    route({
+    route.harmless({
       operation: 'write',
       path: 'login/:username',
       summary: 'Log in with an LDAP username and password',

@@ -104,14 +104,14 @@ function requireFound<T>(found: T | undefined): T {
 }
 
 export const policyRoutes: readonly Route<LdapFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'users/:name*',
     summary: "Set an LDAP user's additional policies and groups",
     fields: { ...nameFields, policies, groups },
     handle: writeUser,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'users/:name*',
     summary: "Read an LDAP user's additional policies and groups",
@@ -121,28 +121,28 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
       return { reply: { data: { policies: found.policies, groups: found.groups.join(',') } } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'users/:name*',
     summary: 'Delete an LDAP user mapping; the user can still log in',
     fields: nameFields,
     handle: (call, { name }) => ({ facts: [{ type: 'userDeleted', name: normalizeName(call, name) }], reply: {} }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'groups/:name*',
     summary: "Set an LDAP group's policies",
     fields: { ...nameFields, policies },
     handle: writeGroup,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'groups/:name*',
     summary: "Read an LDAP group's policies",
     fields: nameFields,
     handle: (call, { name }) => ({ reply: { data: { policies: requireFound(findGroup(call, name)).policies } } }),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'groups/:name*',
     summary: 'Delete an LDAP group mapping',
@@ -153,7 +153,7 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
     { path: 'users', summary: 'List LDAP user mappings', prefix: userPrefix },
     { path: 'groups', summary: 'List LDAP group mappings', prefix: groupPrefix },
   ].map(({ path, summary, prefix }) =>
-    route({
+    route.harmless({
       operation: 'list',
       path,
       summary,

@@ -55,7 +55,7 @@ function requireByValue(call: Call, value: string, runtime: TokenEngineRuntime):
 }
 
 const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'create',
     issues: 'token',
@@ -65,7 +65,7 @@ const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     handle: (call, fields) =>
       createToken(call, fields, { runtime, mode: { isOrphan: false, path: 'auth/token/create' } }),
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'create-orphan',
     issues: 'token',
@@ -81,7 +81,7 @@ const createRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
 const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
   // The Go client uses GET; older clients use POST.
   ...(['read', 'write'] as const).map((operation) =>
-    route({
+    route.harmless({
       operation,
       path: 'lookup-self',
       findSubject: () => ({ kind: 'token', value: '' }),
@@ -92,7 +92,7 @@ const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     }),
   ),
   ...(['read', 'write'] as const).map((operation) =>
-    route({
+    route.harmless({
       operation,
       path: 'lookup',
       summary: 'Look up a token',
@@ -105,7 +105,7 @@ const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
           : lookup(call, findTokenByValue(call, fields.token, runtime), { presentedToken: fields.token, runtime }),
     }),
   ),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'lookup-accessor',
     summary: 'Look up a token by accessor, without revealing the token',
@@ -114,7 +114,7 @@ const lookupRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     handle: (call, fields) =>
       lookup(call, requireTokenByAccessor(call, fields.accessor), { presentedToken: '', runtime }),
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'accessors',
     summary: 'List the accessors of all tokens',
@@ -137,7 +137,7 @@ function ignoreTokenActivity(call: Call): Call {
 }
 
 const renewRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'renew-self',
     isPriority: true,
@@ -156,7 +156,7 @@ const renewRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] =
         runtime,
       ),
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'renew',
     isPriority: true,
@@ -175,7 +175,7 @@ const renewRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] =
         runtime,
       ),
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'renew-accessor',
     isPriority: true,
@@ -196,7 +196,7 @@ const renewRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] =
 ];
 
 const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] => [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'revoke-self',
     isPriority: true,
@@ -206,7 +206,7 @@ const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     fields: {},
     handle: (call) => revokeToken(requireCallerToken(call, runtime), { orphansChildren: false }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'revoke',
     isPriority: true,
@@ -217,7 +217,7 @@ const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
     findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     handle: (call, fields) => revokeToken(findAnyTokenByValue(call, fields.token, runtime), { orphansChildren: false }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'revoke-accessor',
     isPriority: true,
@@ -232,7 +232,7 @@ const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
         'No token found with this accessor',
       ),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'revoke-orphan',
     isPriority: true,
@@ -254,7 +254,7 @@ const revokeRoutes = (runtime: TokenEngineRuntime): readonly Route<TokenFact>[] 
 ];
 
 /** No-op route for compatibility with scripts that call Vault's tidy endpoint. */
-const tidyRoute = route({
+const tidyRoute = route.reviewed({
   operation: 'write',
   path: 'tidy',
   summary: 'Do nothing; expired tokens are deleted automatically',

@@ -147,7 +147,7 @@ function formatRole(role: TokenRole): JsonObject {
 /** Returns the routes that manage token roles and create tokens from them. */
 export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'roles/:role_name',
       summary: 'Create or update a token role',
@@ -156,7 +156,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
       form: { update: 'merge', common: ['allowed_policies', 'orphan', 'renewable', 'token_period'] },
       handle: writeRole,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'roles/:role_name',
       summary: 'Read a token role',
@@ -167,7 +167,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         return { reply: { data: formatRole(role) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'roles',
       summary: 'List token roles',
@@ -178,7 +178,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         return { reply: { data: { keys: keys.map((key) => key.slice(prefix.length)) } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'roles/:role_name',
       summary: 'Delete a token role; existing tokens are not revoked',
@@ -188,7 +188,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         reply: {},
       }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'create/:role_name',
       issues: 'token',

@@ -35,14 +35,14 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'users',
       summary: 'List users',
       fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username',
       summary: 'Create or update a user',
@@ -51,21 +51,21 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       form: { update: 'merge', common: ['password', ...tokenFormFields] },
       handle: writeUser,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'users/:username',
       summary: "Read a user's token settings",
       fields: usernameFields,
       handle: (call, fields) => readUser(call, fields.username),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'users/:username',
       summary: 'Delete a user; existing tokens remain valid until they expire or are revoked',
       fields: usernameFields,
       handle: (_call, fields) => ({ facts: [{ type: 'userRemoved', name: fields.username }], reply: {} }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username/password',
       restrictedBy: ['users/:username'],
@@ -73,7 +73,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       fields: passwordFields,
       handle: updateUser,
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username/policies',
       restrictedBy: ['users/:username'],
@@ -81,7 +81,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       fields: policyFields,
       handle: updateUser,
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'login/:username',
       summary: 'Log in with a username and password',

@@ -20,7 +20,7 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
   facts: auditFacts,
   routes: [
     ...createHeaderRoutes(),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'audit-heads',
       summary:
@@ -53,7 +53,7 @@ export const auditEngine: Engine = defineEngine<AuditFact>({
 function createHeaderRoutes(): readonly Route<AuditFact>[] {
   const path = 'config/auditing/request-headers';
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'List the audited request headers',
@@ -61,7 +61,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
       fields: {},
       handle: (call) => ({ reply: { data: { headers: formatHeaders(call) } } }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: `${path}/:header`,
       summary: 'Read the audit settings of a request header',
@@ -74,7 +74,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
         return { reply: { data: { [fields.header]: found } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: `${path}/:header`,
       summary: 'Enable auditing of a request header',
@@ -91,7 +91,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
         return { facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }], reply: {} };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: `${path}/:header`,
       summary: 'Disable auditing of a request header',

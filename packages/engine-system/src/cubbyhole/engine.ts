@@ -46,7 +46,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
   standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   routes: [
-    route({
+    route.harmless({
       operation: 'read',
       path: ':path*',
       summary: "Read a secret from the calling token's cubbyhole",
@@ -57,14 +57,14 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
         return { reply: data === undefined ? {} : { data } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: ':path*',
       summary: "List the secrets in the calling token's cubbyhole",
       fields: { path },
       handle: async (call, fields) => ({ reply: { data: { keys: await listValues(call, fields.path) } } }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: ':path*',
       summary: 'Store a secret for the lifetime of the calling token',
@@ -80,7 +80,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
         };
       },
     }),
-    route({
+    route.harmless({
       operation: 'delete',
       path: ':path*',
       summary: "Delete a secret from the calling token's cubbyhole",

@@ -8,7 +8,7 @@ import { defaultRateLimitExemptPaths, readRateLimitExemptPaths } from './read-qu
 const route = createRouteFactory<SystemFact>();
 
 export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'quotas/config',
     summary: 'Read the quota configuration',
@@ -24,7 +24,7 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
       },
     }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'quotas/config',
     summary: 'Set the paths that are exempt from rate limits',

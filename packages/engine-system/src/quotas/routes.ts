@@ -62,7 +62,7 @@ export const createQuotaRoutes = (
 ];
 
 const createRateLimitRoute = (available: readonly MountableEngine[], locate: NamespaceLocator): Route<SystemFact> =>
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
     summary: 'Create or update a rate limit, which applies per client address and node',
@@ -97,7 +97,7 @@ const createRateLimitRoute = (available: readonly MountableEngine[], locate: Nam
   });
 
 const createLeaseCountRoute = (available: readonly MountableEngine[], locate: NamespaceLocator): Route<SystemFact> =>
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'quotas/lease-count/:name',
     summary: 'Create or update a lease count quota for a namespace, a mount or a login role',
@@ -186,7 +186,7 @@ function createKindRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<Sy
   const find = (call: Call, wanted: string): Quota | undefined =>
     readQuotas(call.state).find((one) => one.kind === kind && one.name === wanted);
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: `quotas/${kind}`,
       summary: 'List the quotas of this kind',
@@ -198,7 +198,7 @@ function createKindRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<Sy
         return { reply: { data: { keys } } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: `quotas/${kind}/:name`,
       summary: 'Read a quota',
@@ -209,7 +209,7 @@ function createKindRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<Sy
         return { reply: { data: formatQuota(found) } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: `quotas/${kind}/:name`,
       summary: 'Delete a quota',

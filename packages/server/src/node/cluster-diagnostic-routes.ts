@@ -19,9 +19,9 @@ const bundledRoutes = ['audit', 'config/state/sanitized', 'host-info', 'loggers'
 /** The routes that read other nodes' local data through this node, for clients that reach only a load balancer. */
 // biome-ignore format: a table, one row for each route
 export const clusterDiagnosticRoutes: readonly NodeRoute<NodeContext>[] = [
-  route({ operation: 'read', path: 'diagnostics', restrictedBy: ['audit', 'seals'], summary: 'Read the health, certificates, load and last snapshot of all nodes', access: 'token', isPriority: true, fields: {}, handle: (node, _fields, call) => readDiagnostics(node, call) }),
-  route({ operation: 'read', path: 'diagnostics/bundle/:node', restrictedBy: bundledRoutes, summary: "Read any node's status, metrics, configuration and latest log lines", access: 'sudo', fields: { node: nodeField }, handle: (node, values, call) => readBundle(node, values.node, call) }),
-  route({ operation: 'read', path: 'login-failures', summary: 'Read the latest failed logins, with their reasons', access: 'sudo', namespaces: 'any', fields: { all_nodes: allNodesField }, handle: (node, values, call) => readLoginFailures(node, values.all_nodes, call) }),
+  route.harmless({ operation: 'read', path: 'diagnostics', restrictedBy: ['audit', 'seals'], summary: 'Read the health, certificates, load and last snapshot of all nodes', access: 'token', isPriority: true, fields: {}, handle: (node, _fields, call) => readDiagnostics(node, call) }),
+  route.harmless({ operation: 'read', path: 'diagnostics/bundle/:node', restrictedBy: bundledRoutes, summary: "Read any node's status, metrics, configuration and latest log lines", access: 'sudo', fields: { node: nodeField }, handle: (node, values, call) => readBundle(node, values.node, call) }),
+  route.harmless({ operation: 'read', path: 'login-failures', summary: 'Read the latest failed logins, with their reasons', access: 'sudo', namespaces: 'any', fields: { all_nodes: allNodesField }, handle: (node, values, call) => readLoginFailures(node, values.all_nodes, call) }),
 ];
 
 async function readDiagnostics(node: NodeContext, { request, authorizedAt }: NodeCall<'token'>): Promise<Reply> {

@@ -25,7 +25,7 @@ const fields = {
   ),
 };
 
-export const monitorRoute: NodeRoute<NodeContext> = createNodeRouteFactory<NodeContext>()({
+export const monitorRoute: NodeRoute<NodeContext> = createNodeRouteFactory<NodeContext>().harmless({
   operation: 'read',
   path: 'monitor',
   summary: "Stream this node's log",

@@ -34,7 +34,7 @@ type EnforcementInput = FieldValues<typeof enforcementFields>;
 
 export function createEnforcementRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'mfa/login-enforcement',
       summary: 'List the login enforcements',
@@ -45,7 +45,7 @@ export function createEnforcementRoutes(runtime: MfaEngineRuntime): readonly Rou
         return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'Read a login enforcement',
@@ -56,7 +56,7 @@ export function createEnforcementRoutes(runtime: MfaEngineRuntime): readonly Rou
         return { reply: found === undefined ? {} : { data: formatEnforcement(config, found) } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Create or update a login enforcement',
@@ -73,7 +73,7 @@ export function createEnforcementRoutes(runtime: MfaEngineRuntime): readonly Rou
       },
       handle: (call, input) => writeEnforcement(runtime, call, input),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path,
       summary: 'Delete a login enforcement',

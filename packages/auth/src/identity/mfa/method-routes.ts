@@ -45,14 +45,14 @@ type MethodInput = FieldValues<typeof methodFields>;
 export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
     ...['mfa/method', 'mfa/method/totp'].flatMap((path) => createReadRoutes(runtime, path)),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp',
       summary: 'Create a TOTP method, or update the one with this name',
       fields: totpMethodFields,
       handle: (call, input) => writeMethod(call, runtime.readConfigs(call), { ...input, method_id: '' }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/:method_id',
       summary: 'Update a TOTP method',
@@ -64,7 +64,7 @@ export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<Id
       },
       handle: (call, input) => writeMethod(call, runtime.readConfigs(call), input),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/import',
       restrictedBy: ['mfa/method/totp/:method_id'],
@@ -77,7 +77,7 @@ export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<Id
         return { ...storeMethod(runtime.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'mfa/method/totp/:method_id',
       summary: 'Delete a TOTP method that no enforcement uses',
@@ -90,7 +90,7 @@ export function createMethodRoutes(runtime: MfaEngineRuntime): readonly Route<Id
 
 function createReadRoutes(runtime: MfaEngineRuntime, path: string): readonly Route<IdentityFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path,
       summary: 'List the MFA methods',
@@ -101,7 +101,7 @@ function createReadRoutes(runtime: MfaEngineRuntime, path: string): readonly Rou
         return { reply: { data: { keys: Object.keys(info).sort(), key_info: info } } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: `${path}/:method_id`,
       aliasOf: 'mfa/method/totp/:method_id',
@@ -117,7 +117,7 @@ function createReadRoutes(runtime: MfaEngineRuntime, path: string): readonly Rou
 
 function createUnsupportedTypeRoutes(type: string): readonly Route<IdentityFact>[] {
   return [`mfa/method/${type}`, `mfa/method/${type}/:method_id`].map((path) =>
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Report that this MFA type is not supported',

@@ -50,7 +50,7 @@ interface Enrollment {
 
 export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<IdentityFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/generate',
       summary: "Generate a TOTP secret for the caller's entity",
@@ -62,14 +62,14 @@ export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<Id
         return generateSecret(call, readEnrollment(runtime, call, { ...input, entity_id: entityId }));
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/admin-generate',
       summary: 'Generate a TOTP secret for an entity',
       fields: enrollmentFields,
       handle: (call, input) => generateSecret(call, readEnrollment(runtime, call, input)),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/admin-import',
       restrictedBy: ['mfa/method/totp/admin-generate'],
@@ -78,7 +78,7 @@ export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<Id
       fields: importFields,
       handle: (call, input) => importSecret(call, readEnrollment(runtime, call, input), input),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/admin-destroy',
       summary: "Destroy an entity's TOTP secret, which also ends its lockout",

@@ -22,7 +22,7 @@ export const mfaValidationEngine: Engine = defineEngine<IdentityFact>({
   description: 'second phase of a login with MFA',
   facts: identityFacts,
   routes: [
-    createBuiltInRouteFactory<IdentityFact>()({
+    createBuiltInRouteFactory<IdentityFact>().harmless({
       operation: 'write',
       path: 'mfa/validate',
       summary: 'Complete a login that needs MFA',

@@ -91,7 +91,7 @@ async function removeKey(call: Call, input: { readonly name: string }): Promise<
 }
 
 export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/key/:name',
     summary: 'Create or update an identity token signing key',
@@ -114,7 +114,7 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
     exists: (call, input) => findSigningKey(call, input.name) !== undefined,
     handle: writeKey,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/key/:name',
     summary: "Read a signing key's settings",
@@ -134,14 +134,14 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
       };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'oidc/key/:name',
     summary: 'Delete an unused signing key',
     fields: { name },
     handle: removeKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/key/:name/rotate',
     summary: 'Rotate a signing key',
@@ -151,7 +151,7 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
     },
     handle: rotate,
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/key',
     summary: 'List signing keys',

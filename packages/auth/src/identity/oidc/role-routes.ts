@@ -64,7 +64,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
 }
 
 export const roleRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/role/:name',
     summary: 'Create or update an identity token role',
@@ -85,7 +85,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     exists: (call, input) => findRole(call, input.name) !== undefined,
     handle: writeRole,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/role/:name',
     summary: 'Read an identity token role',
@@ -97,14 +97,14 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
       return { reply: { data: { client_id: clientId, key, template, ttl: ttlSeconds } } };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'oidc/role/:name',
     summary: 'Delete an identity token role; issued tokens remain valid until they expire',
     fields: { name: roleNameField },
     handle: (_call, input) => ({ facts: [{ type: 'oidcRoleDeleted', name: input.name }], reply: {} }),
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/role',
     summary: 'List identity token roles',

@@ -146,7 +146,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     fields: { name: roleNameField },
     handle: signToken,
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'oidc/introspect',
     summary: 'Check whether an identity token is active',
@@ -156,7 +156,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     },
     handle: introspect,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/.well-known/openid-configuration',
     summary: 'Read the OIDC discovery document',
@@ -174,7 +174,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
       return pinDefaultIssuer(call, { reply: buildPublicDocumentReply(body) });
     },
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/.well-known/keys',
     summary: 'Read the public keys that verify identity tokens',
@@ -182,14 +182,14 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     isPublic: true,
     handle: async (call) => ({ reply: buildJwksReply(await listIdentityTokenKeys(call)) }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/config',
     summary: 'Read the identity token issuer',
     fields: {},
     handle: (call) => ({ reply: { data: { issuer: readOidcConfig(call).issuer } } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/config',
     summary: 'Set the identity token issuer',

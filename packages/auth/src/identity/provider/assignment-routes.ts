@@ -58,7 +58,7 @@ function writeAssignment(call: Call, input: FieldValues<typeof fields>): Decisio
 }
 
 export const assignmentRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/assignment/:name',
     summary: 'Create or update a list of the entities and groups that may log in to an OIDC client',
@@ -88,7 +88,7 @@ export const assignmentRoutes: readonly Route<IdentityFact>[] = [
       requireUnreferenced(`assignment "${name}"`, 'client', users);
     },
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/assignment',
     summary: 'List OIDC assignments',

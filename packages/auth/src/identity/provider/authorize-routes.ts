@@ -219,7 +219,7 @@ export const authorizeRoutes: readonly Route<IdentityFact>[] = [
       handle: authorize,
     }),
   ),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/provider/:name/verify-redirect',
     summary: "Check a client's redirect URI before a login, as the console's authorization page does",

@@ -220,7 +220,7 @@ function formatClient(client: OidcClient): JsonObject {
 }
 
 export const clientRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/client/:name',
     summary: 'Create or update an application that logs users in through an OIDC provider',
@@ -248,7 +248,7 @@ export const clientRoutes: readonly Route<IdentityFact>[] = [
       return { ...formatClient(client), client_secret: client.clientSecret.revealText() };
     },
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/client',
     summary: 'List OIDC clients',

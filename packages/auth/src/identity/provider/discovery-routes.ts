@@ -53,7 +53,7 @@ function buildMetadata(call: Call, provider: OidcProvider): JsonObject {
 }
 
 export const discoveryRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/provider/:name/.well-known/openid-configuration',
     summary: "Read an OIDC provider's discovery document",
@@ -61,7 +61,7 @@ export const discoveryRoutes: readonly Route<IdentityFact>[] = [
     isPublic: true,
     handle: (call, { name }) => ({ reply: buildPublicDocumentReply(buildMetadata(call, requireProvider(call, name))) }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/provider/:name/.well-known/keys',
     summary: "Read the public keys that verify an OIDC provider's ID tokens",

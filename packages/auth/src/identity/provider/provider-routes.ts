@@ -84,7 +84,7 @@ function formatProvider(call: Call, provider: OidcProvider): JsonObject {
 }
 
 export const providerRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/provider/:name',
     summary: 'Create or update an OIDC provider',
@@ -109,7 +109,7 @@ export const providerRoutes: readonly Route<IdentityFact>[] = [
         throw new LockstepError('invalid-input', `deletion of OIDC provider "${name}" not allowed`);
     },
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/provider',
     summary: 'List OIDC providers',

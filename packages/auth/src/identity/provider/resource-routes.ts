@@ -74,7 +74,7 @@ export function createReadAndDeleteRoutes({
         return { reply: { data } };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: `Delete an OIDC ${kind}`,

@@ -31,7 +31,7 @@ function writeScope(call: Call, input: FieldValues<typeof fields>): Decision<Ide
 }
 
 export const scopeRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/scope/:name',
     summary: 'Create or update an OIDC scope, which adds claims to ID tokens and to userinfo',
@@ -52,7 +52,7 @@ export const scopeRoutes: readonly Route<IdentityFact>[] = [
       requireUnreferenced(`scope "${name}"`, 'provider', users);
     },
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/scope',
     summary: 'List OIDC scopes',

@@ -31,7 +31,7 @@ type TokenRequest = FieldValues<typeof fields>;
 
 const unknownGrant = createOAuthError('invalid_grant', 'authorization grant is invalid or expired');
 
-export const tokenRoute: Route<IdentityFact> = createRouteFactory<IdentityFact>()({
+export const tokenRoute: Route<IdentityFact> = createRouteFactory<IdentityFact>().harmless({
   operation: 'write',
   path: 'oidc/provider/:name/token',
   summary: 'Exchange an authorization code or a refresh token for tokens',

@@ -9,7 +9,7 @@ import { createNameField } from './resource-routes.ts';
 import { renderScopeClaims, resolveSubject } from './subject.ts';
 
 export const userinfoRoutes: readonly Route<IdentityFact>[] = (['read', 'write'] as const).map((operation) =>
-  createRouteFactory<IdentityFact>()({
+  createRouteFactory<IdentityFact>().harmless({
     operation,
     path: 'oidc/provider/:name/userinfo',
     summary: 'Read the claims of the entity whose access token is in the Authorization header',

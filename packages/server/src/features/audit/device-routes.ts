@@ -45,7 +45,8 @@ export function createAuditDeviceRoutes(options: AuditRouteOptions): Engine {
 }
 
 function listRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
-  return route({
+  // The options of an HTTP device can hold an Authorization header.
+  return route.reviewed({
     operation: 'read',
     path: 'audit',
     summary: 'List the audit devices of this node and of the cluster',
@@ -83,7 +84,7 @@ function toListEntry(device: {
 }
 
 function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'audit/:path*',
     summary: 'Enable an audit device on every node whose configuration allows it',
@@ -131,7 +132,7 @@ function buildTestLineFields(id: string): string {
 }
 
 function disableRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
-  return route({
+  return route.reviewed({
     operation: 'delete',
     path: 'audit/:path*',
     summary: 'Disable an audit device on all nodes',
@@ -147,7 +148,7 @@ function disableRoute({ configured }: AuditRouteOptions): Route<AuditFact> {
 }
 
 function hashRoute({ configured, fingerprint }: AuditRouteOptions): Route<AuditFact> {
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'audit-hash/:path*',
     summary: 'Hash a token, accessor or value as it appears in the audit log',

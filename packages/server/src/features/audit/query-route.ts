@@ -63,7 +63,7 @@ const fields = {
 export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: AuditPathResolver): Route<AuditFact> {
   /** The top-level namespace of each running search outside the root namespace. */
   const tenants: NamespaceId[] = [];
-  return route({
+  return route.harmless({
     operation: 'read',
     path: 'audit-query',
     summary: 'Search the audit logs of all nodes, newest first',

@@ -67,7 +67,7 @@ const route = createRouteFactory<never>();
 
 function capabilityQueryRoutes(runtime: Authorizer): readonly Route<never>[] {
   return [
-    route({
+    route.harmless({
       operation: 'write',
       path: 'capabilities-self',
       summary: 'Read the capabilities of the calling token on the given paths',
@@ -79,7 +79,7 @@ function capabilityQueryRoutes(runtime: Authorizer): readonly Route<never>[] {
         reply: await buildCapabilitiesReply(runtime, call, requireCallerToken(runtime, call), fields),
       }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'capabilities',
       summary: 'Read the capabilities of a token on the given paths',
@@ -92,7 +92,7 @@ function capabilityQueryRoutes(runtime: Authorizer): readonly Route<never>[] {
         return { reply: await buildCapabilitiesReply(runtime, call, token, fields) };
       },
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'capabilities-accessor',
       summary: 'Read the capabilities of a token on the given paths, by accessor',
@@ -114,7 +114,7 @@ function capabilityQueryRoutes(runtime: Authorizer): readonly Route<never>[] {
 
 function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'internal/ui/resultant-acl',
       summary: 'Read the effective ACL of the calling token',
@@ -126,7 +126,7 @@ function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl, fields.wildcards) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'policies/explain',
       summary: 'Explain a denied request and suggest the narrowest rule that allows it',

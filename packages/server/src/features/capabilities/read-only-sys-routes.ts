@@ -29,7 +29,7 @@ const counters = [
 export function readOnlySysRoutes(runtime: StateReader): readonly Route<never>[] {
   return [
     ...counters.map(({ path, name, locate }) =>
-      route({
+      route.harmless({
         operation: 'read',
         path: `internal/counters/${path}`,
         summary: `Count the stored ${path}`,
@@ -42,7 +42,7 @@ export function readOnlySysRoutes(runtime: StateReader): readonly Route<never>[]
         },
       }),
     ),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'decode-token',
       summary: 'Decode the root token that generate-root returned',
@@ -55,7 +55,7 @@ export function readOnlySysRoutes(runtime: StateReader): readonly Route<never>[]
         isSecret: true,
       }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'config/cors',
       summary: 'Report that CORS is off; it cannot be enabled',

@@ -49,7 +49,7 @@ async function loadInviteDependencies(options: JoinRouteDependencies): Promise<I
 
 function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'cluster/invite',
       summary: 'Create a single-use join token, which is returned only once',
@@ -72,7 +72,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
         return await createInvitation(call, await loadInviteDependencies(options), fields);
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'cluster/invites',
       summary: 'List used and unused invitations',
@@ -84,7 +84,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
         return { reply: { data: { keys: invites.map(({ id }) => id), key_info: info } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'cluster/invites/:id',
       summary: 'Revoke an invitation',
@@ -102,7 +102,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
 function admitRoute(options: JoinRouteDependencies): Route<SystemFact> {
   const deps = { ...options, failedJoins: new JoinRateLimiter() };
   const address = (description: string): FieldSpec<string> => textField({ description, required: true, max: 300 });
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'cluster/admit',
     summary: 'Admit an invited node, authenticated by the secret of its join token',
@@ -133,7 +133,7 @@ function admitRoute(options: JoinRouteDependencies): Route<SystemFact> {
 
 function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
   const failedJoins = new JoinRateLimiter();
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'cluster/gather',
     summary: 'Request an invitation with the shared auto-join secret',
@@ -156,7 +156,7 @@ function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
 /** Returns routes that reject requests to join a cluster, because this node already belongs to one. */
 function alreadyJoinedRoutes(): readonly Route<SystemFact>[] {
   return (['cluster/join', 'storage/raft/join'] as const).map((path) =>
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Join a cluster with a join token (only on a node that has no cluster yet)',

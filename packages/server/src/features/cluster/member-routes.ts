@@ -97,7 +97,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     kind: 'add-voter' | 'add-learner' | 'remove',
     summary: string,
   ): Route<SystemFact> =>
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary,
@@ -107,7 +107,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
         await changeNodeMembership(buildChangeDependencies(options), { kind, ...fields }),
     });
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'cluster/members',
       isPriority: true,
@@ -124,7 +124,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     changeRoute('cluster/promote', 'add-voter', 'Promote a caught-up learner to voter'),
     changeRoute('cluster/demote', 'add-learner', 'Demote a voter to learner'),
     changeRoute('cluster/remove', 'remove', 'Remove a member permanently; its id cannot be reused'),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'cluster/transfer',
       isPriority: true,
@@ -134,7 +134,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       fields: { node: refuseNull(textField({ description: 'Id or name of the voter', max: 64 })), dry_run: dryRun },
       handle: async (_call, fields) => await transferLeadership(buildChangeDependencies(options), fields),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'cluster/leave',
       isPriority: true,
@@ -154,7 +154,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
 
 function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'cluster/upgrade',
       summary: 'Read the active fact version and the version that each member supports',
@@ -163,7 +163,7 @@ function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<S
         reply: { data: buildUpgradeReply(getUpgradeStatus(readFactVersion(state), consensus.status())) },
       }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'cluster/upgrade',
       summary: 'Finish an upgrade, which enables new features and prevents a downgrade',
@@ -182,7 +182,7 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
     kind: 'add-voter' | 'add-learner' | 'remove',
     summary: string,
   ): Route<SystemFact> =>
-    route({
+    route.reviewed({
       operation: 'write',
       path: `storage/raft/${path}`,
       aliasOf: `cluster/${path.replace('-peer', '')}`,
@@ -193,21 +193,21 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
         await changeNodeMembership(buildChangeDependencies(options), { kind, node: server_id, ...fields }),
     });
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'storage/raft/configuration',
       summary: "Read the Raft configuration in Vault's format",
       fields: {},
       handle: async () => ({ reply: { data: buildRaftConfigurationReply(await fetchMembers(options.consensus)) } }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'ha-status',
       summary: "List the members with their addresses and versions in Vault's format",
       fields: {},
       handle: () => ({ reply: { data: buildHaStatusReply(options.consensus.status()) } }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'storage/raft/autopilot/state',
       summary: "Read the health of the members from the leader's autopilot",
@@ -230,7 +230,7 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
 
 function unsupportedBootstrapRoutes(): readonly Route<SystemFact>[] {
   return (['bootstrap', 'bootstrap/challenge', 'bootstrap/answer'] as const).map((path) =>
-    route({
+    route.reviewed({
       operation: 'write',
       path: `storage/raft/${path}`,
       summary: 'Not supported: nodes join by invitation',

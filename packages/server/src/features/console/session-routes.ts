@@ -32,7 +32,7 @@ export function sessionRoutes(runtime: TokenVerifier): Engine {
     description: 'console sessions',
     facts: tokenFacts,
     routes: [
-      route({
+      route.harmless({
         operation: 'write',
         path: 'console/session',
         summary: "Set the console's session cookie for the caller, or extend it",
@@ -46,7 +46,7 @@ export function sessionRoutes(runtime: TokenVerifier): Engine {
           return { reply: { data: { accessor: token.accessor, idle_ttl: sessionIdleSeconds } } };
         },
       }),
-      route({
+      route.harmless({
         operation: 'delete',
         path: 'console/session',
         summary: "Revoke the token of the console's session cookie, and remove the cookie",

@@ -241,7 +241,7 @@ class ItemFinder {
 
   async #addUse(use: FoundUse, isCertain: boolean): Promise<void> {
     const { runtime, tally } = this.#search;
-    const { scope, capability, isMerged, lastMs: lastUsedMs } = use;
+    const { scope, isMerged, lastMs: lastUsedMs } = use;
     const mount = findItemMount(runtime, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
     const recorded = use.path.slice(mount?.path.length ?? 0);
     const predatesKvUpgrade =

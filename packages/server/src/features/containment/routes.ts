@@ -63,7 +63,7 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
     facts: tokenFacts,
     standby: { ordinaryWrites: ['*/status', '*/dismiss', '*/release'] },
     routes: [
-      route({
+      route.harmless({
         ...common,
         operation: 'read',
         path: 'containment',
@@ -71,7 +71,7 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
         fields: { after: textField({ description: 'Start after this ID', default: '', max: 64 }), limit },
         handle: async (call, page) => ({ reply: { data: await listContainments(runtime, call, page) } }),
       }),
-      route({
+      route.reviewed({
         ...common,
         path: 'containment/contain',
         summary: 'Block a principal, and revoke everything that derives from it',
@@ -100,7 +100,7 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
     requireContainment(runtime, call, parseSelector(call, fields));
   const items = listField({ description: 'IDs or paths of items, or evidence', required: true, max: pageSizeMax });
   return [
-    route({
+    route.harmless({
       ...common,
       path: 'containment/status',
       summary: 'Read what remains of a containment',
@@ -109,14 +109,14 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
         reply: { data: await readStatus(runtime, call, await find(call, fields), fields) },
       }),
     }),
-    route({
+    route.reviewed({
       ...common,
       path: 'containment/dismiss',
       summary: 'Remove items from the lists of a containment',
       fields: refuseNulls({ principal, items, reason }),
       handle: async (call, fields) => dismissItems(runtime, call, await find(call, fields), fields),
     }),
-    route({
+    route.reviewed({
       ...common,
       path: 'containment/rotate',
       summary: 'Rotate the static accounts that a contained principal read',
@@ -132,7 +132,7 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
         };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       path: 'containment/release',
       summary: 'Allow new logins of a contained principal',

@@ -47,7 +47,7 @@ const fields = {
   ),
 } as const;
 
-export const subscribeRoute: NodeRoute<SubscribeContext> = createNodeRouteFactory<SubscribeContext>()({
+export const subscribeRoute: NodeRoute<SubscribeContext> = createNodeRouteFactory<SubscribeContext>().harmless({
   operation: 'read',
   path: 'events/subscribe/:type*',
   summary: 'Subscribe to events over a WebSocket',

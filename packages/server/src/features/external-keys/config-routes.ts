@@ -46,14 +46,14 @@ interface ConnectionWrite {
 
 export function createConfigRoutes(verifier: WriteVerifier): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'external-keys/configs',
       summary: 'List the configs of external keys',
       fields: {},
       handle: async (call) => replyWithNames(await listConfigNames(call.state)),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: configPath,
       summary: 'Read a config of external keys, without its credential',
@@ -65,7 +65,7 @@ export function createConfigRoutes(verifier: WriteVerifier): readonly Route<Syst
     }),
     createWriteRoute(verifier, 'write', 'Create or replace the settings for an HSM or KMS'),
     createWriteRoute(verifier, 'patch', 'Change some settings for an HSM or KMS'),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: configPath,
       summary: 'Delete a config and its references to keys, unless one of them is granted',
@@ -82,7 +82,7 @@ export function createConfigRoutes(verifier: WriteVerifier): readonly Route<Syst
 
 function createWriteRoute(verifier: WriteVerifier, operation: 'write' | 'patch', summary: string): Route<SystemFact> {
   const isPatch = operation === 'patch';
-  return route({
+  return route.reviewed({
     operation,
     path: configPath,
     summary,
@@ -111,7 +111,7 @@ export function createRegionRoutes(verifier: WriteVerifier): readonly Route<Syst
     node_region: textField({ description: 'Region of the nodes', required: true, max: 63 }),
   };
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: `${configPath}/regions`,
       summary: 'List the regions that have their own settings for an HSM or KMS',
@@ -121,7 +121,7 @@ export function createRegionRoutes(verifier: WriteVerifier): readonly Route<Syst
           readExternalKeyConfig(call.state, config)?.connections.flatMap(({ region }) => region || []) ?? [],
         ),
     }),
-    route({
+    route.harmless({
       ...common,
       operation: 'read',
       summary: "Read a region's settings for an HSM or KMS, without the credential",
@@ -133,7 +133,7 @@ export function createRegionRoutes(verifier: WriteVerifier): readonly Route<Syst
         return { reply: { data: formatConnection(config, connection) } };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'write',
       summary: 'Give the nodes of a region their own settings for an HSM or KMS that has the same keys',
@@ -144,7 +144,7 @@ export function createRegionRoutes(verifier: WriteVerifier): readonly Route<Syst
         return writeConnection(call, { config, region, values, isPatch: false, verify: verify ? verifier : undefined });
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: "Make the nodes of a region use the config's own settings again",

@@ -33,7 +33,7 @@ export function createHealthRoute(
       failures: await check(namespace),
     }),
   });
-  return createRouteFactory<SystemFact>()({
+  return createRouteFactory<SystemFact>().harmless({
     operation: 'read',
     path: 'external-keys/health',
     summary: 'Check that every node can sign with every external key',

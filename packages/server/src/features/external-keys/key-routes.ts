@@ -44,7 +44,7 @@ const writeFields = {
 
 export function createKeyRoutes(verifier: WriteVerifier): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: `${configPath}/keys`,
       summary: 'List the external keys of a config',
@@ -52,7 +52,7 @@ export function createKeyRoutes(verifier: WriteVerifier): readonly Route<SystemF
       handle: (call, { config }) =>
         replyWithNames(readExternalKeyConfig(call.state, config)?.keys.map(({ name }) => name) ?? []),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: keyPath,
       summary: 'Read the settings and the public key of an external key',
@@ -66,7 +66,7 @@ export function createKeyRoutes(verifier: WriteVerifier): readonly Route<SystemF
       },
     }),
     ...(['write', 'patch'] as const).map((operation) =>
-      route({
+      route.reviewed({
         operation,
         path: keyPath,
         summary: operation === 'write' ? 'Refer to a key in an HSM or KMS' : 'Change some settings of an external key',
@@ -74,7 +74,7 @@ export function createKeyRoutes(verifier: WriteVerifier): readonly Route<SystemF
         handle: (call, fields) => writeKey(call, fields, operation === 'patch', verifier),
       }),
     ),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: keyPath,
       summary: 'Delete the reference to a key that has no grants; the HSM or KMS keeps the key',
@@ -128,7 +128,7 @@ const grantFields = { ...names, mount: textField({ description: 'Path of the mou
 
 /** A grant holds the mount's ID. So it follows a move, and a new mount at the same path does not inherit it. */
 export const grantRoutes: readonly Route<SystemFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: `${keyPath}/grants`,
     summary: 'List the mounts that may sign with an external key',
@@ -136,7 +136,7 @@ export const grantRoutes: readonly Route<SystemFact>[] = [
     handle: (call, { config, key }) =>
       replyWithNames(listGrants(call.state, requireKey(requireConfig(call, config), key))),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: grantPath,
     summary: 'Allow a mount to sign with an external key',
@@ -154,7 +154,7 @@ export const grantRoutes: readonly Route<SystemFact>[] = [
       return storeKey(config, { ...key, grants });
     },
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: grantPath,
     summary: 'Stop a mount from signing with an external key',

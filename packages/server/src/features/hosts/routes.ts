@@ -52,14 +52,14 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
     standby: { ordinaryWrites: ['hosts/self'] },
     plainAuditFields: ['name', 'group', 'entity_id', 'expire_time'],
     routes: [
-      route({
+      route.harmless({
         operation: 'read',
         path: 'hosts',
         summary: 'List hosts, with their last reports',
         fields: listFields,
         handle: async (call, fields) => ({ reply: { data: await listHosts(runtime, call, fields) } }),
       }),
-      route({
+      route.reviewed({
         operation: 'write',
         path: 'hosts/groups/:group/invite',
         issues: 'secret-id',
@@ -72,7 +72,7 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
           return await inviteHost(runtime, call, { group, name, membership, requests: deps.openGroup(call, group) });
         },
       }),
-      route({
+      route.reviewed({
         operation: 'write',
         path: 'hosts/groups/:group/remove',
         summary: "End a host's login, and revoke what derives from it",
@@ -97,14 +97,14 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
     ...deps.openGroup(call, group).describe(),
   });
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'hosts/self',
       summary: "Read the calling host's group, and how its services log in",
       fields: {},
       handle: (call) => ({ reply: { data: describe(call, requireCallingHost(runtime, call)) } }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'hosts/self',
       summary: "Report the calling host's agent version and services. The first report completes the enrollment",

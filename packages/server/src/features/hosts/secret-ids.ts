@@ -12,13 +12,16 @@ import type { Call, MountView } from '@lockstep/contract/engine';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getSecretIdLinks } from '@lockstep/auth/approle/credential-store';
 
-export function hasSecretId(runtime: Pick<StateReader, 'state'>, scope: Scope, { mount, roleUid, secretIdAccessor }: StoredHost): boolean {
+export function hasSecretId(
+  runtime: Pick<StateReader, 'state'>,
+  scope: Scope,
+  { mount, roleUid, secretIdAccessor }: StoredHost,
+): boolean {
   return (
     findMountById(getRoutingState(runtime, scope.mounts), mount) !== undefined &&
     getScanState(runtime, MountId(mount)).get(accessorIndexKey(roleUid, secretIdAccessor)) !== undefined
   );
 }
-
 
 export function buildSecretIdDeletion(runtime: StateReader, call: Call, stored: StoredHost): readonly ParentFact[] {
   const { roleUid: uid, secretIdAccessor } = stored;
@@ -31,11 +34,14 @@ export function buildSecretIdDeletion(runtime: StateReader, call: Call, stored: 
   return [{ mount, factVersion: call.factVersion, fact }];
 }
 
-export function describeIssuedSecretId(mount: MountView, facts: readonly ParentFact[]): Pick<StoredHost, 'mount' | 'roleUid' | 'secretIdAccessor' | 'links'> {
+export function describeIssuedSecretId(
+  mount: MountView,
+  facts: readonly ParentFact[],
+): Pick<StoredHost, 'mount' | 'roleUid' | 'secretIdAccessor' | 'links'> {
   const issued = facts
     .flatMap((record) => (record.mount === mount.id ? appRoleFacts.decode(record.fact) : []))
     .find((fact) => fact.type === 'secretIdIssued');
-assert(issued !== undefined, 'a secret ID was issued');
-const links = getSecretIdLinks(mount, issued);
-return { mount: mount.id, roleUid: issued.uid, secretIdAccessor: issued.accessor, links };
+  assert(issued !== undefined, 'a secret ID was issued');
+  const links = getSecretIdLinks(mount, issued);
+  return { mount: mount.id, roleUid: issued.uid, secretIdAccessor: issued.accessor, links };
 }

@@ -59,7 +59,7 @@ export function leaseRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevoca
 
 function lookupRoutes(runtime: StateReader): readonly Route<LeaseFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'write',
       path: 'leases/lookup',
       summary: 'Look up a lease',
@@ -69,7 +69,7 @@ function lookupRoutes(runtime: StateReader): readonly Route<LeaseFact>[] {
       handle: (call, fields) => ({ reply: { data: describeLease(runtime, call, fields.lease_id) } }),
     }),
     ...withAliases(
-      route({
+      route.harmless({
         operation: 'list',
         path: 'leases/lookup',
         summary: 'List the leases under a path prefix',
@@ -94,7 +94,7 @@ function lookupRoutes(runtime: StateReader): readonly Route<LeaseFact>[] {
 
 function renewalRoutes(runtime: EngineRunner): readonly Route<LeaseFact>[] {
   return withAliases(
-    route({
+    route.harmless({
       operation: 'write',
       path: 'leases/renew',
       isPriority: true,
@@ -113,7 +113,7 @@ function renewalRoutes(runtime: EngineRunner): readonly Route<LeaseFact>[] {
 
 function revocationRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
   const singleRoutes = withAliases(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'leases/revoke',
       isPriority: true,
@@ -136,7 +136,7 @@ function revocationRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocati
     { path: 'revoke-force/:prefix*', isForced: true },
   ].flatMap(({ path, isForced }) =>
     withAliases(
-      route({
+      route.reviewed({
         operation: 'write',
         path: `leases/${path}`,
         // The prefix names a single lease, or a folder of leases.

@@ -16,14 +16,14 @@ const route = createRouteFactory<LeaseFact>();
 export function lockedUserRoutes(runtime: LogWriter): readonly Route<LeaseFact>[] {
   const accessor = textField({ description: 'Accessor of the mount', default: '' });
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'locked-users',
       summary: 'List locked-out users',
       fields: { mount_accessor: accessor },
       handle: async (call, fields) => ({ reply: { data: await listLocked(runtime, call, fields.mount_accessor) } }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'locked-users/:mount_accessor/unlock/:alias_identifier*',
       summary: 'Unlock a locked-out user',

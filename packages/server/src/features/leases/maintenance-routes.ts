@@ -30,7 +30,7 @@ export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<Lease
   const list = (call: Call, includesDescendants: boolean): ReturnType<typeof listIrrevocableLeases> =>
     listIrrevocableLeases(runtime, getCallScope(call), { includesDescendants });
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'leases',
       isNamespaced: true,
@@ -47,7 +47,7 @@ export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<Lease
         },
       }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'leases/count',
       isNamespaced: true,
@@ -69,7 +69,7 @@ export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<Lease
   ];
 }
 
-const tidyRoute = route({
+const tidyRoute = route.reviewed({
   operation: 'write',
   path: 'leases/tidy',
   isNamespaced: true,
@@ -84,7 +84,7 @@ const tidyRoute = route({
 });
 
 function resumeRoute(runtime: LogWriter): Route<LeaseFact> {
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'leases/resume',
     summary: 'Resume changes to external systems after a restore or recovery, or preview the revocations with dry_run',

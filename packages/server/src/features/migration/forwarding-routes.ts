@@ -60,7 +60,7 @@ export function forwardingRoutes(runtime: Runtime): Engine {
 
 function vaultRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'forwarding',
       summary: 'Read the forwarding configuration and the forwarded mounts',
@@ -73,7 +73,7 @@ function vaultRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
     }),
     configureRoute(runtime),
     createForwardingStatusRoute(runtime),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'forwarding',
       summary: 'Stop forwarding and stop accepting tokens of the source Vault',
@@ -88,7 +88,7 @@ function vaultRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
 }
 
 function configureRoute(runtime: Runtime): Route<ForwardingFact> {
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: 'forwarding',
     summary: 'Configure and verify the Vault to migrate from',
@@ -138,7 +138,7 @@ const mountPathField = textField({ description: 'Path of the mount, such as secr
 
 function mountRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'forwarding/mounts/:path*',
       summary: 'Forward a mount to the source Vault, even if a local mount has the same path',
@@ -170,7 +170,7 @@ function mountRoutes(runtime: Runtime): readonly Route<ForwardingFact>[] {
         };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'forwarding/mounts/:path*',
       summary: 'Stop forwarding a mount and serve it locally',

@@ -46,7 +46,7 @@ function mountRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
   const path = textField({ description: 'Path of the mount, such as secret or auth/approle', required: true });
   const toMountPath = (input: string): string => `${input.replace(/\/$/, '')}/`;
   return [
-    route({
+    route.harmless({
       ...common,
       operation: 'read',
       summary: 'Read the migration state of a mount: none, copied, forwarded, switched or reverted',
@@ -55,7 +55,7 @@ function mountRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         reply: { data: { state: readMountState(runtime, getCallScope(call), toMountPath(fields.path)) } },
       }),
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'write',
       summary: 'Advance the migration state of a mount that is not forwarded; any other change is ignored',
@@ -74,7 +74,7 @@ function mountRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: 'Revert the switch of a mount that was never forwarded, so that an import changes it again',
@@ -93,7 +93,7 @@ function mountRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
 }
 
 function listRoute(): Route<SystemFact> {
-  return route({
+  return route.harmless({
     operation: 'read',
     path: 'import/objects',
     summary: 'Read a page of import records, in the order of their paths',
@@ -118,7 +118,7 @@ function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
   const common = { path: 'import/objects/:path*', needsSudo: true };
   const path = textField({ description: 'API path of the object, such as sys/policies/acl/web', required: true });
   return [
-    route({
+    route.harmless({
       ...common,
       operation: 'read',
       summary: 'Read whether an object was imported; unknown means that an earlier version may have imported it',
@@ -128,7 +128,7 @@ function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         return { reply: { data: { state: readImportRecord(call.state, fields.path)?.state ?? absent } } };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'write',
       summary: 'Record that an object comes from the source Vault',
@@ -146,7 +146,7 @@ function objectRoutes(runtime: Runtime): readonly Route<SystemFact>[] {
         return { facts: [{ type: 'importRecorded', path: at, state, source, localName }], reply: {} };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: 'Delete the import record of an object, but not the object',

@@ -49,7 +49,7 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
   const common = { path: 'forwarding/journal/:path*', needsSudo: true };
   const path = textField({ description: 'Path of a forwarded mount', required: true });
   return [
-    route({
+    route.reviewed({
       ...common,
       operation: 'write',
       summary: 'Start a new journal of the writes that are forwarded for a mount',
@@ -65,14 +65,14 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
         };
       },
     }),
-    route({
+    route.harmless({
       ...common,
       operation: 'read',
       summary: 'List the paths written after a cursor, and return the next cursor',
       fields: { path, cursor: textField({ description: 'Cursor from the previous response', required: true }) },
       handle: ({ state }, fields) => ({ reply: { data: readAfter(state, `${fields.path}/`, fields.cursor) } }),
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: 'End the journal of a mount',

@@ -74,7 +74,7 @@ export function startUsageRecords({ state, now }: Call): readonly ForwardingFact
 export function createForwardingStatusRoute(
   runtime: Pick<StateReader, 'areExternalCallsAllowed'>,
 ): Route<ForwardingFact> {
-  return createRouteFactory<ForwardingFact>()({
+  return createRouteFactory<ForwardingFact>().harmless({
     operation: 'read',
     path: 'forwarding/status',
     summary: 'Read the forwarded mounts and the latest uses of the source Vault by any node',

@@ -29,7 +29,7 @@ export function createStagingRoutes(runtime: LogWriter): readonly Route<SystemFa
 }
 
 function createListRoute(runtime: LogWriter): Route<SystemFact> {
-  return route({
+  return route.harmless({
     ...common,
     operation: 'read',
     summary: 'Read a page of the keys that were imported into a mount that awaits its take-over',
@@ -55,7 +55,7 @@ const entryFields = {
 };
 
 function createWriteRoute(runtime: LogWriter): Route<SystemFact> {
-  return route({
+  return route.reviewed({
     ...common,
     operation: 'write',
     summary: 'Import storage entries, static roles and leases into a mount that awaits its take-over',

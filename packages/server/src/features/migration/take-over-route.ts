@@ -26,7 +26,7 @@ export type InstanceWaiter = (ids: readonly MountId[]) => Promise<Reply>;
 
 /** Returns the route that starts imported plugin and AWS mounts. It cannot check that the source Vault has stopped. */
 export function createTakeOverRoute(runtime: LogWriter, awaitInstances: InstanceWaiter): Route<SystemFact> {
-  return createRouteFactory<SystemFact>()({
+  return createRouteFactory<SystemFact>().reviewed({
     operation: 'write',
     path: 'import/take-over',
     summary: 'Start imported plugin and AWS mounts with their leases; call it only when the source Vault has stopped',

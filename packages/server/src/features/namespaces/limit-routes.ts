@@ -56,7 +56,7 @@ export function quotaRoutes(runtime: Pick<StateReader, 'state'>): readonly Route
     return scope;
   };
   return allowInNamespaces([
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Set the quota of a namespace and its descendants',
@@ -66,21 +66,21 @@ export function quotaRoutes(runtime: Pick<StateReader, 'state'>): readonly Route
         return setQuota(id, mergeQuota(readQuota(call, id), fields));
       },
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'Read the quota and usage of a namespace',
       fields: target,
       handle: (call, fields) => ({ reply: { data: formatQuota(call, requireDescendant(call, fields.path).id) } }),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path,
       summary: 'Remove the quota of a namespace',
       fields: target,
       handle: (call, fields) => setQuota(requireDescendant(call, fields.path).id, undefined),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'quotas/usage',
       summary: "Read the quota and usage of the request's namespace",
@@ -94,21 +94,21 @@ const defaultQuotaPath = 'quotas/namespace-defaults';
 
 /** The root-only routes that set the quota of new namespaces. */
 export const defaultQuotaRoutes: readonly Route<NamespaceFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: defaultQuotaPath,
     summary: 'Set the quota that new namespaces get',
     fields: quotaFields,
     handle: (call, fields) => setDefaultQuota(call, mergeQuota(readDefaultQuota(call.state), fields)),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: defaultQuotaPath,
     summary: 'Read the quota that new namespaces get',
     fields: {},
     handle: (call) => ({ reply: { data: formatLimits(readDefaultQuota(call.state)) } }),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: defaultQuotaPath,
     summary: 'Give new namespaces no quota',
@@ -171,7 +171,7 @@ export function accessRoutes(runtime: Pick<StateReader, 'state'>): readonly Rout
   const common = { path: 'config/namespace-access/:path*', needsSudo: true };
   const target = { path: textField({ description: 'Path of the namespace; omit it for the default', default: '' }) };
   return [
-    route({
+    route.reviewed({
       ...common,
       operation: 'write',
       summary: 'Set the addresses and plugins that a namespace and its descendants may use',
@@ -186,7 +186,7 @@ export function accessRoutes(runtime: Pick<StateReader, 'state'>): readonly Rout
         });
       },
     }),
-    route({
+    route.harmless({
       ...common,
       operation: 'read',
       summary: 'Read the addresses and plugins that a namespace may use',
@@ -199,7 +199,7 @@ export function accessRoutes(runtime: Pick<StateReader, 'state'>): readonly Rout
         return { reply: { data } };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: "Make a namespace inherit its parent's addresses and plugins",

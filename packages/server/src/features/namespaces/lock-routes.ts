@@ -17,7 +17,7 @@ const path = textField({ description: "Path of a descendant; defaults to the req
 /** Returns the routes that lock and unlock a namespace. A locked namespace and its descendants refuse all requests. */
 export function lockRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'namespaces/api-lock/lock/:path*',
       summary: 'Lock a namespace and its descendants; their leases still expire',
@@ -26,7 +26,7 @@ export function lockRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact
       fields: { path },
       handle: (call, fields) => lock(runtime, call, fields.path),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'namespaces/api-lock/unlock/:path*',
       summary: 'Unlock a namespace',

@@ -64,14 +64,14 @@ export function namespaceRoutes(runtime: TokenVerifier): Engine {
 }
 
 const listRoutes: readonly Route<NamespaceFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'namespaces',
     summary: 'List the child namespaces',
     fields: listPageFields,
     handle: async (call, page) => replyWithList(call, await listChildNamespaces(call.state, call.namespace.id, page)),
   }),
-  route({
+  route.harmless({
     operation: 'scan',
     path: 'namespaces',
     summary: 'List all descendant namespaces',
@@ -93,7 +93,7 @@ const listRoutes: readonly Route<NamespaceFact>[] = [
 
 function writeRoutes(runtime: StateReader): readonly Route<NamespaceFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: 'Create a namespace, or replace its custom metadata',
@@ -113,7 +113,7 @@ function writeRoutes(runtime: StateReader): readonly Route<NamespaceFact>[] {
           : setMetadata(existing, metadata);
       },
     }),
-    route({
+    route.reviewed({
       operation: 'patch',
       path,
       summary: "Change some keys of a namespace's custom metadata",
@@ -134,7 +134,7 @@ function writeRoutes(runtime: StateReader): readonly Route<NamespaceFact>[] {
 
 function childRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'Read a namespace, with the progress of its deletion',
@@ -145,7 +145,7 @@ function childRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
         return { reply: { data: { ...formatNamespace(found), ...(await describeDeletion(runtime, call, found)) } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path,
       summary: 'Start deleting a namespace, which revokes its tokens and leases',

@@ -28,7 +28,7 @@ const route = createRouteFactory<NamespaceFact>();
 
 /** Returns the route with which a user interface fills its namespace picker. It needs a token, but no policy. */
 export function visibleNamespacesRoute(runtime: TokenVerifier): Route<NamespaceFact> {
-  return route({
+  return route.harmless({
     operation: 'read',
     path: 'internal/ui/namespaces',
     summary: 'List the child namespaces in which the calling token has any access',

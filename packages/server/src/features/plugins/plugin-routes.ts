@@ -68,7 +68,7 @@ export function pluginRoutes(runtime: HostState, plugins: PluginCatalog, others:
 
 function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'plugins/catalog',
       summary: 'List all plugins, including built-in ones',
@@ -79,7 +79,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
         return { reply: { data: { ...Object.fromEntries(byType), detailed: entries.map(formatDetails) } } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'plugins/catalog/:type',
       summary: 'List the plugins of a type',
@@ -89,7 +89,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
         reply: { data: { keys: listNames(listEntries(call, plugins, requireType(type))) } },
       }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'plugins/catalog/:type/:name',
       summary: 'Read a plugin',
@@ -110,7 +110,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
 
 function writeRoutes(runtime: HostState, plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'plugins/catalog/:type/:name',
       summary: 'Register a plugin from the plugin directory',
@@ -118,7 +118,7 @@ function writeRoutes(runtime: HostState, plugins: PluginCatalog): readonly Route
       fields: registration,
       handle: async (call, fields) => await register(call, plugins, fields),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'plugins/catalog/:type/:name',
       summary: 'Remove a plugin from the catalog',

@@ -14,7 +14,7 @@ const scope = textField({ description: 'Ignored: a reload always applies to all 
 
 export function createReloadRoutes(starter: PluginStarter): readonly Route<SystemFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'plugins/reload/backend',
       summary: 'Restart a plugin wherever it runs, or the plugins of some mounts',
@@ -34,7 +34,7 @@ export function createReloadRoutes(starter: PluginStarter): readonly Route<Syste
         return addReloadId(call, fields.scope, await reloading);
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'plugins/reload/:type/:plugin',
       restrictedBy: ['plugins/reload/backend'],

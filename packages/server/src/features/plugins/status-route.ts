@@ -38,7 +38,7 @@ export function createStatusRoute(source: StatusSource): Route<never> {
     timeoutMs: binaryCheckTimeoutMs,
     handle: () => buildReport(source),
   });
-  return createRouteFactory<never>()({
+  return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'plugins/status',
     summary: 'Read the state of each mounted plugin, and the binaries that each node lacks',

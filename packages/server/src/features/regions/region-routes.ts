@@ -44,7 +44,7 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
     facts: systemFacts,
     standby: { ordinaryWrites: ['*'] },
     routes: [
-      route({
+      route.harmless({
         operation: 'read',
         path: 'regions',
         isPriority: true,
@@ -52,7 +52,7 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
         fields: { check_seals: checkSealsField },
         handle: async (call, fields) => ({ reply: { data: await readRegions(deps, call, fields.check_seals) } }),
       }),
-      route({
+      route.reviewed({
         operation: 'write',
         path: 'regions/switch',
         isPriority: true,
@@ -66,7 +66,7 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
           reply: { data: await retryIfOvertaken(() => startSwitch(deps, call, fields)) },
         }),
       }),
-      route({
+      route.reviewed({
         operation: 'delete',
         path: 'regions/primary',
         summary: 'Name no primary, so that the members of all regions can vote',

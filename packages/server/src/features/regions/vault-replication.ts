@@ -26,10 +26,10 @@ const activationPaths = ['dr', 'performance'].flatMap((type) =>
  */
 // biome-ignore format: a table, one row for each route
 export const vaultReplicationRoutes: readonly NodeRoute<ReplicationContext>[] = [
-  route({ operation: 'read', path: 'replication/status', summary: "Read this node's replication status in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildCombinedStatus(node) }) }),
-  route({ operation: 'read', path: 'replication/dr/status', summary: "Read the status of this node's region in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildDrStatus(node) }) }),
-  route({ operation: 'read', path: 'replication/performance/status', summary: 'Report that performance replication is disabled', access: 'public', namespaces: 'ignored', fields: {}, handle: () => ({ data: disabled }) }),
-  ...activationPaths.map((path) => route({ operation: 'write', path, summary: 'Not supported: a standby region consists of members of the cluster', access: 'sudo', fields: {}, handle: refuseActivation })),
+  route.harmless({ operation: 'read', path: 'replication/status', summary: "Read this node's replication status in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildCombinedStatus(node) }) }),
+  route.harmless({ operation: 'read', path: 'replication/dr/status', summary: "Read the status of this node's region in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildDrStatus(node) }) }),
+  route.harmless({ operation: 'read', path: 'replication/performance/status', summary: 'Report that performance replication is disabled', access: 'public', namespaces: 'ignored', fields: {}, handle: () => ({ data: disabled }) }),
+  ...activationPaths.map((path) => route.reviewed({ operation: 'write', path, summary: 'Not supported: a standby region consists of members of the cluster', access: 'sudo', fields: {}, handle: refuseActivation })),
 ];
 
 /** Returns the node's role in the terms of Vault's disaster recovery replication. */

@@ -29,7 +29,7 @@ interface Examined {
   readonly rotation?: { readonly path: string; readonly dueMs: number; readonly job: ScheduledJobId };
 }
 
-export const overdueRotationsRoute: NodeRoute<RotationContext> = createNodeRouteFactory<RotationContext>()({
+export const overdueRotationsRoute: NodeRoute<RotationContext> = createNodeRouteFactory<RotationContext>().harmless({
   operation: 'read',
   path: 'overdue-rotations',
   summary: 'List the scheduled rotations of keys, passwords and CAs that are overdue, in all namespaces',

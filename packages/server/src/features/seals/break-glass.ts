@@ -29,7 +29,7 @@ export const breakGlassFields = {
 };
 
 export const breakGlassRoute: NodeRoute<SealManagementDependencies> =
-  createNodeRouteFactory<SealManagementDependencies>()({
+  createNodeRouteFactory<SealManagementDependencies>().reviewed({
     operation: 'write',
     path: 'break-glass',
     summary: 'Generate a root token with access to a node and its seal',

@@ -31,12 +31,12 @@ const keyRotationFields = {
 // biome-ignore format: a table, one row for each route
 export const keyRotationRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
   ...defineAliases(['rotate', 'rotate/keyring'], (prefix) => [
-    route({ operation: 'write', path: prefix, summary: 'Add a new encryption key; old keys still decrypt', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotate }),
-    route({ operation: 'read', path: `${prefix}/config`, summary: 'Read the settings of automatic key rotation', access: 'sudo', fields: {}, handle: readConfig }),
-    route({ operation: 'write', path: `${prefix}/config`, summary: 'Configure automatic key rotation', access: 'sudo', fields: keyRotationFields, handle: configure }),
+    route.reviewed({ operation: 'write', path: prefix, summary: 'Add a new encryption key; old keys still decrypt', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotate }),
+    route.harmless({ operation: 'read', path: `${prefix}/config`, summary: 'Read the settings of automatic key rotation', access: 'sudo', fields: {}, handle: readConfig }),
+    route.reviewed({ operation: 'write', path: `${prefix}/config`, summary: 'Configure automatic key rotation', access: 'sudo', fields: keyRotationFields, handle: configure }),
   ]),
-  route({ operation: 'write', path: 'rotate/root', summary: 'Replace the root key of a cluster without shares', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotateRoot }),
-  route({ operation: 'read', path: 'key-status', summary: 'Read the version and installation time of the active encryption key', access: 'token', fields: {}, handle: (node) => ({ data: buildKeyStatus(node) }) }),
+  route.reviewed({ operation: 'write', path: 'rotate/root', summary: 'Replace the root key of a cluster without shares', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotateRoot }),
+  route.harmless({ operation: 'read', path: 'key-status', summary: 'Read the version and installation time of the active encryption key', access: 'token', fields: {}, handle: (node) => ({ data: buildKeyStatus(node) }) }),
 ];
 
 async function rotate(node: SealManagementDependencies): Promise<Reply> {

@@ -32,7 +32,7 @@ const writeFields = {
 
 export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly Route<ServiceFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path,
       summary: "Create or replace the record that limits where a group's services run",
@@ -41,7 +41,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
       exists: (call, fields) => readOwnerRecord(call.state, fields.name) !== undefined,
       handle: (call, fields) => writeOwnerRecord(runtime, call, fields),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path,
       summary: 'Delete an owner record, which lifts its limits',
@@ -54,7 +54,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
         return { facts: [{ type: 'ownerDeleted', name: record.name }], parentFacts, reply: {} };
       },
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path,
       summary: 'Read an owner record',
@@ -65,7 +65,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
         return { reply: { data: { runs_on: JSON.parse(record.placesJson) } } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'service-owners',
       summary: 'List the owner records',

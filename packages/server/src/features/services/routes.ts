@@ -63,7 +63,7 @@ export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly 
 
 function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'services/:name',
       issues: 'token',
@@ -76,7 +76,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
         return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'services/:name/confirm',
       issues: 'token',
@@ -87,7 +87,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       },
       handle: (call, fields) => confirmService(runtime, call, fields.name, fields.version),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'services/:name',
       summary: 'Delete a service with its policy and roles, and revoke its tokens',
@@ -100,7 +100,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
 
 function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'services/:name',
       summary: 'Read a service, and what is delivered to it',
@@ -110,7 +110,7 @@ function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
         return { reply: { data: formatService(runtime, scope, requireService(runtime, scope, fields.name)) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'services',
       summary: 'List the services that the token can read',
@@ -118,7 +118,7 @@ function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       isPublic: true,
       handle: async (call, page) => ({ reply: { data: await listServices(runtime, call, page) } }),
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'host-groups',
       summary: 'List the host groups, with their services, policies and roles',

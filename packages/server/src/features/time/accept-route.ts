@@ -20,7 +20,7 @@ interface AcceptContext extends RewindContext {
 const acceptFactVersion = 9;
 
 /** Like a rewind, the route takes no time: it only follows a majority of the voters' clocks. */
-export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<AcceptContext>()({
+export const acceptRoute: NodeRoute<AcceptContext> = createNodeRouteFactory<AcceptContext>().reviewed({
   operation: 'write',
   path: 'time/accept',
   summary: "Set the cluster time forward to the voters' clocks, with access to a node's data directory",

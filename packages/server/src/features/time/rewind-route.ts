@@ -24,7 +24,7 @@ export const timeCorrectionFields = refuseNulls({
 });
 
 /** The route takes no time, so access to one node's machine cannot set a time that the other voters contradict. */
-export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<RewindContext>()({
+export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<RewindContext>().reviewed({
   operation: 'write',
   path: 'time/rewind',
   summary: "Set the cluster time back to the voters' clocks, with access to a node's data directory",

@@ -30,7 +30,7 @@ export function registerMountConditionGauge(registry: Registry, { sealController
 }
 
 export function createMountConditionsRoute(runtime: HostState): Route<never> {
-  return createRouteFactory<never>()({
+  return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'mount-conditions',
     summary: 'List the CA rotations and trust bundles that need an operator, in all namespaces',

@@ -17,7 +17,7 @@ import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
 export function createSecretRotationsRoute(runtime: Authorizer): Route<never> {
-  return createRouteFactory<never>()({
+  return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'secret-rotations',
     summary: 'List the KV secrets that are due for rotation, in the namespace and its descendants',

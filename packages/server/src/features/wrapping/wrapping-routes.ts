@@ -28,14 +28,14 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
     facts: tokenFacts,
     standby: { ordinaryWrites: ['*'] },
     routes: [
-      route({
+      route.harmless({
         operation: 'write',
         path: 'wrapping/wrap',
         summary: 'Wrap the given values for the duration in X-Vault-Wrap-TTL',
         fields: { values: withExactNumbers(bodyField({ description: 'Values to wrap' })) },
         handle: (_call, fields) => ({ reply: { data: fields.values }, isSecret: true }),
       }),
-      route({
+      route.harmless({
         operation: 'write',
         path: 'wrapping/unwrap',
         findSubject: () => ({ kind: 'wrapping-token' }),
@@ -43,7 +43,7 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
         fields: { token },
         handle: (call, fields) => unwrap(requireWrapping(runtime, call, fields.token)),
       }),
-      route({
+      route.harmless({
         operation: 'write',
         path: 'wrapping/rewrap',
         summary: 'Replace a wrapping token with a new one of the same TTL',
@@ -71,7 +71,7 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
 
 function lookupRoutes(runtime: TokenVerifier): readonly Route<TokenFact>[] {
   return (['read', 'write'] as const).map((operation) =>
-    route({
+    route.harmless({
       operation,
       path: 'wrapping/lookup',
       summary: 'Look up the creation time, path and TTL of a wrapping token',

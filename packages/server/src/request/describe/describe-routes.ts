@@ -25,7 +25,7 @@ const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const
 export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never>[] {
   return [
     ...(['read', 'write'] as const).map((operation) =>
-      route({
+      route.harmless({
         operation,
         path: 'internal/specs/openapi',
         summary: 'Generate an OpenAPI document of the paths visible to the caller',
@@ -50,7 +50,7 @@ export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never
         },
       }),
     ),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'internal/unsupported',
       summary: 'Check which of the given Vault requests have no route in Lockstep',
@@ -59,7 +59,7 @@ export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never
       },
       handle: (_call, { requests }) => ({ reply: { data: { requests: findUnsupportedRequests(runtime, requests) } } }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'internal/help/:path*',
       summary: 'Read the help for a path; also available as ?help=1 on that path',

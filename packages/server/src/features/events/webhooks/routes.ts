@@ -20,7 +20,7 @@ export function createWebhookRoutes(runtime: TokenVerifier): Engine {
 function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
   const itemRoute = { path: 'events/webhooks/:name', needsSudo: true, fields: { name: webhookFields.name } };
   return [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'events/webhooks',
       summary: 'List the webhooks',
@@ -28,7 +28,7 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
       fields: {},
       handle: ({ state }) => ({ reply: { data: { keys: readWebhookNames(state).toSorted() } } }),
     }),
-    route({
+    route.harmless({
       ...itemRoute,
       operation: 'read',
       summary: "Read a webhook's settings and delivery status",
@@ -40,7 +40,7 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
         };
       },
     }),
-    route({
+    route.reviewed({
       ...itemRoute,
       operation: 'write',
       summary: "Create or change a webhook; it receives the events that the caller's policies allow",
@@ -48,7 +48,7 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
       exists: ({ state }, { name }) => readWebhook(state, name) !== undefined,
       handle: (call, values) => writeWebhook(runtime, call, values),
     }),
-    route({
+    route.reviewed({
       ...itemRoute,
       operation: 'delete',
       summary: 'Delete a webhook',

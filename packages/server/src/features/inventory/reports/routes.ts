@@ -105,7 +105,7 @@ function defineReport<S extends Fields>(
   build: (context: ReportContext, fields: FieldValues<S>) => Promise<JsonObject>,
 ): (dependencies: ReportDependencies) => Route<never> {
   return (dependencies) =>
-    createRouteFactory<never>()({
+    createRouteFactory<never>().harmless({
       ...definition,
       fields: refuseNulls({ ...definition.fields, ...commonFields }),
       handle: async (call, fields) => {

@@ -35,13 +35,13 @@ const common = { operation: 'write', access: 'sudo', takesStreamedBody: true, fi
  * authenticated with the cluster's keys, so the old machine needs no seal, and a client cannot make up a fact.
  */
 export const failbackRoutes: readonly NodeRoute<FailbackContext>[] = [
-  route({
+  route.reviewed({
     ...common,
     path: 'regions/failback/list',
     summary: "List the transactions in an old primary's log entries, without their values",
     handle: (node, _fields, { request }) => handleEntries(node, request, false),
   }),
-  route({
+  route.reviewed({
     ...common,
     path: 'regions/failback/repeat',
     waitsForStandby: true,

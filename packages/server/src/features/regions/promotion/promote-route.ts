@@ -17,7 +17,7 @@ const fields = refuseNulls({
   dry_run: booleanField({ description: 'Only report what the promotion would do', default: false }),
 });
 
-export const promoteRoute: NodeRoute<PromoteContext> = createNodeRouteFactory<PromoteContext>()({
+export const promoteRoute: NodeRoute<PromoteContext> = createNodeRouteFactory<PromoteContext>().reviewed({
   operation: 'write',
   path: 'regions/promote',
   summary: "Make this node's standby region the primary by force, with access to its data directory",

@@ -152,4 +152,3 @@ export async function checkAuthMount(context: ServiceContext): Promise<Finding> 
     return pass('the auth method is configured; only a login tests that it trusts the issuer');
   });
 }
-

@@ -23,7 +23,7 @@ export function createServiceDiagnosisRoutes(
   const queryDenials = defineDenialQuery(runtime, options);
   const statusQueues = new TenantQueryQueues();
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'services/:name/check',
       restrictedBy: ['services/:name'],
@@ -39,7 +39,7 @@ export function createServiceDiagnosisRoutes(
           return { reply: { data: await checkService(context, wanted, denials) } };
         }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'services/:name/status',
       restrictedBy: ['services/:name'],
