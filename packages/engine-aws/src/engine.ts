@@ -27,10 +27,10 @@ import { issueUser, renewUser, repeatDeletion, revokeUser } from './iam-users.ts
 import { leasedUserPrefix, orphanScanKey, rolePrefix, rootConfigKey, staticRolePrefix } from './keys.ts';
 import { listNames, nameField } from './names.ts';
 import { scanForOrphans } from './orphans.ts';
-import { findRole, getRootConfig, findStaticRotationMs } from './records.ts';
+import { findRole, getRootConfig, findStaticRotationMs, findStaticRole } from './records.ts';
 import { readRole, roleFields, writeRole } from './roles.ts';
 import { rotateKey } from './rotate-key.ts';
-import { credentialFields, issueSession, revokeSession } from './sessions.ts';
+import { credentialFields, issueSession, revokeSession, findSessionSecondsMax } from './sessions.ts';
 import {
   deleteStaticRole,
   readStaticCredential,
@@ -43,29 +43,35 @@ import {
 
 const route = createRouteFactory<AwssecretsFact>();
 const named = { name: nameField };
-const issue = { summary: 'Generate an IAM user or a session', fields: credentialFields, handle: issueCredential };
+const issue = {
+  summary: 'Generate an IAM user or a session',
+  fields: credentialFields,
+  uses: { name: { kind: 'engine-role', folder: 'roles/' } },
+  exposes: { kind: 'aws-session', field: 'name', prefix: rolePrefix, findTtlSeconds: findSessionSecondsMax },
+  handle: issueCredential,
+} as const;
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<AwssecretsFact>[] = [
-  route({ operation: 'write', path: 'config/root', summary: "Configure the mount's AWS credentials and endpoints", fields: rootConfigFields, exists: (call) => call.state.get(rootConfigKey) !== undefined, form: { update: 'merge', common: ['access_key', 'secret_key', 'region'], indicators: { secret_key: 'access_key' }, actions: [{ title: 'Rotate the key', method: 'POST', path: 'config/rotate-root' }] }, handle: writeRootConfig }),
-  route({ operation: 'read', path: 'config/root', summary: 'Read the configuration, without the secret key', fields: {}, handle: readRootConfig }),
-  route({ operation: 'write', path: 'config/rotate-root', summary: "Rotate the mount's access key", fields: {}, handle: rotateRootKey }),
-  route({ operation: 'write', path: 'config/lease', summary: 'Configure the lifetime of IAM users', fields: leaseConfigFields, handle: writeLeaseConfig }),
-  route({ operation: 'read', path: 'config/lease', summary: 'Read the lifetime of IAM users', fields: {}, handle: readLeaseConfig }),
-  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: listNames(rolePrefix) }),
-  route({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['credential_type', 'role_arns', 'policy_arns', 'policy_document'], actions: [{ title: 'Generate credentials', method: 'GET', path: 'creds/{name}' }] }, handle: writeRole }),
-  route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
-  route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its leases remain', fields: named, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
+  route.reviewed({ operation: 'write', path: 'config/root', summary: "Configure the mount's AWS credentials and endpoints", fields: rootConfigFields, exists: (call) => call.state.get(rootConfigKey) !== undefined, form: { update: 'merge', common: ['access_key', 'secret_key', 'region'], indicators: { secret_key: 'access_key' }, actions: [{ title: 'Rotate the key', method: 'POST', path: 'config/rotate-root' }] }, handle: writeRootConfig }),
+  route.harmless({ operation: 'read', path: 'config/root', summary: 'Read the configuration, without the secret key', fields: {}, handle: readRootConfig }),
+  route.reviewed({ operation: 'write', path: 'config/rotate-root', summary: "Rotate the mount's access key", fields: {}, handle: rotateRootKey }),
+  route.reviewed({ operation: 'write', path: 'config/lease', summary: 'Configure the lifetime of IAM users', fields: leaseConfigFields, handle: writeLeaseConfig }),
+  route.harmless({ operation: 'read', path: 'config/lease', summary: 'Read the lifetime of IAM users', fields: {}, handle: readLeaseConfig }),
+  route.harmless({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: listNames(rolePrefix) }),
+  route.reviewed({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['credential_type', 'role_arns', 'policy_arns', 'policy_document'], actions: [{ title: 'Generate credentials', method: 'GET', path: 'creds/{name}' }] }, handle: writeRole }),
+  route.harmless({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
+  route.reviewed({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its leases remain', fields: named, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
   route({ operation: 'read', path: 'creds/:name', ...issue }),
   route({ operation: 'write', path: 'creds/:name', ...issue }),
   route({ operation: 'read', path: 'sts/:name', aliasOf: 'creds/:name', ...issue }),
   route({ operation: 'write', path: 'sts/:name', aliasOf: 'creds/:name', ...issue }),
-  route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: listNames(staticRolePrefix) }),
-  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role', fields: staticRoleFields, form: { noun: 'static role', update: 'merge', common: ['username', 'rotation_period'], actions: [{ title: 'Read the key', method: 'GET', path: 'static-creds/{name}' }, { title: 'Rotate the key', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
-  route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
-  route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role and its keys', fields: named, handle: deleteStaticRole }),
-  route({ operation: 'read', path: 'static-creds/:name', summary: "Read a static role's current key", fields: named, handle: readStaticCredential }),
-  route({ operation: 'write', path: 'rotate-role/:name', summary: "Rotate a static role's key, and delete the user's other keys", fields: named, handle: rotateStaticRole }),
+  route.harmless({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: listNames(staticRolePrefix) }),
+  route.reviewed({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role', fields: staticRoleFields, form: { noun: 'static role', update: 'merge', common: ['username', 'rotation_period'], actions: [{ title: 'Read the key', method: 'GET', path: 'static-creds/{name}' }, { title: 'Rotate the key', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
+  route.harmless({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
+  route.reviewed({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role and its keys', fields: named, handle: deleteStaticRole }),
+  route({ operation: 'read', path: 'static-creds/:name', uses: { name: { kind: 'engine-role', folder: 'static-roles/' } }, exposes: { kind: 'static-account', field: 'name', prefix: staticRolePrefix }, summary: "Read a static role's current key", fields: named, handle: readStaticCredential }),
+  route.reviewed({ operation: 'write', path: 'rotate-role/:name', summary: "Rotate a static role's key, and delete the user's other keys", fields: named, handle: rotateStaticRole }),
 ];
 
 export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
@@ -73,6 +79,14 @@ export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
   description: 'AWS credentials',
   irreplaceableLists: { 'static-roles': 'rotated access keys' },
   facts: awssecretsFacts,
+  inventory: {
+    findRevision: (state, name) => findStaticRole(state, name)?.keys.current?.id,
+    isReplaced: (state, name, revision) => {
+      const { current, previousId } = findStaticRole(state, name)?.keys ?? {};
+      // A scheduled rotation keeps the previous key valid.
+      return current !== undefined && current.id !== revision && previousId !== revision;
+    },
+  },
   standby: {
     ordinaryWrites: ['creds/*'],
     // An attempt does not start unless the standby can take its key.

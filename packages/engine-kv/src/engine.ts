@@ -36,6 +36,7 @@ import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetad
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { patchSecret, writeSecret } from './write-secret.ts';
+import { disclosesSecret, inventory } from './inventory.ts';
 
 const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
@@ -72,11 +73,12 @@ const secretRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'read',
     path: 'data/:path*',
+    ...disclosesSecret('data/'),
     summary: 'Read a version of a secret',
     fields: { path: pathField, version },
     handle: readSecret,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'data/:path*',
     summary: 'Write a new version of a secret',
@@ -84,21 +86,21 @@ const secretRoutes: readonly Route<KvFact>[] = [
     exists,
     handle: withEventOnSuccess(createWriteEventBuilder('data-write'), writeSecret),
   }),
-  route({
+  route.reviewed({
     operation: 'patch',
     path: 'data/:path*',
     summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
     handle: withEventOnSuccess(createWriteEventBuilder('data-patch'), patchSecret),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'data/:path*',
     summary: 'Soft-delete the latest version of a secret',
     fields: { path: pathField },
     handle: withEventOnSuccess(createSecretEventBuilder('data-delete', 'data'), deleteLatestVersion),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'subkeys/:path*',
     summary: 'Read the structure of a secret without its values',
@@ -122,7 +124,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
     ['destroy', 'versionsDestroyed', 'Permanently destroy the data of the specified versions'],
   ] as const
 ).map(([name, type, summary]) =>
-  route({
+  route.reviewed({
     operation: 'write',
     path: `${name}/:path*`,
     summary,
@@ -134,7 +136,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
   }),
 );
 
-const importRoute: Route<KvFact> = route({
+const importRoute: Route<KvFact> = route.reviewed({
   operation: 'write',
   path: 'import/:path*',
   restrictedBy: ['data/:path*', 'metadata/:path*'],
@@ -146,14 +148,14 @@ const importRoute: Route<KvFact> = route({
 });
 
 const metadataRoutes: readonly Route<KvFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'metadata/:path*',
     summary: 'List secrets and folders',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: { keys: await listSecrets(call, fields) } } }),
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'detailed-metadata/:path*',
     restrictedBy: ['metadata/:path*'],
@@ -161,14 +163,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecrets) } }),
   }),
-  route({
+  route.harmless({
     operation: 'scan',
     path: 'metadata/:path*',
     summary: 'List secrets recursively',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: buildRecursiveListReply(await listSecretsRecursively(call, fields)) }),
   }),
-  route({
+  route.harmless({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
     restrictedBy: ['metadata/:path*'],
@@ -176,14 +178,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecretsRecursively) } }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'metadata/:path*',
     summary: "Read a secret's versions and settings",
     fields: { path: pathField },
     handle: readSecretMetadata,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'metadata/:path*',
     summary: "Change a secret's settings",
@@ -191,7 +193,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     exists,
     handle: withEventOnSuccess(createSecretEventBuilder('metadata-write', 'metadata', 'metadata'), writeSecretMetadata),
   }),
-  route({
+  route.reviewed({
     operation: 'patch',
     path: 'metadata/:path*',
     summary: "Update a secret's settings with a JSON merge patch (RFC 7396)",
@@ -202,7 +204,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     },
     handle: withEventOnSuccess(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'metadata/:path*',
     summary: 'Permanently delete a secret and all its versions',
@@ -212,14 +214,14 @@ const metadataRoutes: readonly Route<KvFact>[] = [
 ];
 
 const configRoutes: readonly Route<KvFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'config',
     summary: "Read the mount's settings",
     fields: {},
     handle: readMountSettings,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'config',
     summary: "Change the mount's settings",
@@ -238,7 +240,7 @@ function rejectUnprefixedPath(): Decision<KvFact> {
 
 const pathHintRoutes: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'list', 'scan'] as const).map(
   (operation) =>
-    route({
+    route.reviewed({
       operation,
       path: ':path*',
       summary: 'Reject a path without a KV v2 prefix',
@@ -255,6 +257,7 @@ export const kv: Engine = defineEngine<KvFact>({
   // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
   irreplaceableLists: { '': 'secrets', metadata: 'secrets' },
   facts: kvFacts,
+  inventory,
   standby: { ordinaryWrites: ['*'] },
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],

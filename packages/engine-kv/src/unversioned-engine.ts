@@ -15,6 +15,7 @@ import { buildRecursiveListReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
+import { disclosesSecret, inventory } from './inventory.ts';
 
 const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
@@ -53,14 +54,22 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   isWorkerSafe: true,
   irreplaceableLists: { '': 'secrets' },
   facts: kvFacts,
+  inventory,
   standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
   // overwrite the secret's version history.
   dependsOnOptions: true,
   routes: [
-    route({ operation: 'read', path: ':path*', summary: 'Read a secret', fields, handle: readSecret }),
     route({
+      operation: 'read',
+      path: ':path*',
+      ...disclosesSecret(''),
+      summary: 'Read a secret',
+      fields,
+      handle: readSecret,
+    }),
+    route.reviewed({
       operation: 'write',
       path: ':path*',
       summary: 'Create or replace a secret',
@@ -68,21 +77,21 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
       handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: ':path*',
       summary: 'Delete a secret',
       fields,
       handle: withEventOnSuccess(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: ':path*',
       summary: 'List secrets and folders',
       fields: listSecretsFields,
       handle: async (call, request) => ({ reply: { data: { keys: await listSecrets(call, request) } } }),
     }),
-    route({
+    route.harmless({
       operation: 'scan',
       path: ':path*',
       summary: 'List secrets recursively',

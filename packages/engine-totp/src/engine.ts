@@ -26,7 +26,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   vaultFields: [ignoreVaultFields('code/*', 'expire_time generated period')],
   secretFields: ['barcode'],
   routes: [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'keys',
       summary: 'List the keys',
@@ -35,7 +35,7 @@ export const totp: Engine = defineEngine<TotpFact>({
         reply: { data: { keys: await listPage(call.state, totpRecordPrefix, page, keysPerListResponseMax) } },
       }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'keys/:name',
       summary: 'Read the parameters of a key, without its secret',
@@ -47,7 +47,7 @@ export const totp: Engine = defineEngine<TotpFact>({
         return { reply: { data: { account_name, algorithm, digits, issuer, period } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'keys/:name',
       summary: 'Generate or import a key',
@@ -59,23 +59,25 @@ export const totp: Engine = defineEngine<TotpFact>({
       },
       handle: writeKey,
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'keys/:name',
       summary: 'Delete a key',
       fields: name,
       handle: (_call, request) => ({ facts: [{ type: 'keyDeleted', name: request.name }], reply: {} }),
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'code/:name',
+      uses: { name: { kind: 'key', folder: 'keys/' } },
       summary: 'Generate the current code',
       fields: name,
       handle: generateCurrentCode,
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'code/:name',
+      uses: { name: { kind: 'key', folder: 'keys/' } },
       summary: 'Validate a code',
       fields: { ...name, code: secretField(textField({ description: 'Code to validate', default: '' })) },
       // Validate a retried request again. Replaying the cached response would accept a one-time password twice.

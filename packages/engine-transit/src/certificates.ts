@@ -21,14 +21,16 @@ import {
   requireUsableKey,
   selectEncryptionVersion,
 } from './usable-key.ts';
+import { transitKey } from './inventory.ts';
 
 const route = createRouteFactory<TransitFact>();
 const keyFields = { name: keyNameField, version: keyVersionField };
 
 export const certificateRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/csr',
+    uses: { name: transitKey },
     summary: 'Create a certificate request for a key',
     fields: {
       ...keyFields,
@@ -40,7 +42,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
     },
     handle: createCsr,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/set-certificate',
     summary: "Store a key's certificate chain",

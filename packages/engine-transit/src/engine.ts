@@ -50,6 +50,7 @@ import { sign, signFields } from './sign.ts';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
 import { vaultFields } from './vault-fields.ts';
+import { inventory, keyMaterial, transitKey } from './inventory.ts';
 
 const route = createRouteFactory<TransitFact>();
 
@@ -63,7 +64,7 @@ const externalKeyField = textField({
 });
 
 const keys: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'list',
     path: 'keys',
     summary: 'List the keys',
@@ -72,7 +73,7 @@ const keys: readonly Route<TransitFact>[] = [
       reply: { data: { keys: await listPage(call.state, keySettingsPrefix, request, keysPerListResponseMax) } },
     }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'keys/:name',
     summary: "Read a key's metadata and public keys",
@@ -84,7 +85,7 @@ const keys: readonly Route<TransitFact>[] = [
       };
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name',
     summary: 'Create a key if it does not exist',
@@ -123,14 +124,14 @@ const keys: readonly Route<TransitFact>[] = [
     },
     handle: createKey,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'keys/:name',
     summary: 'Permanently delete a key and all its versions; requires deletion_allowed',
     fields: { name: keyNameField },
     handle: deleteKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/config',
     summary: "Change a key's settings",
@@ -148,7 +149,7 @@ const keys: readonly Route<TransitFact>[] = [
     form: { update: 'merge' },
     handle: configureKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/rotate',
     summary: 'Rotate a key',
@@ -158,21 +159,21 @@ const keys: readonly Route<TransitFact>[] = [
       return rotateKey(call, request);
     },
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/trim',
     summary: 'Permanently delete old key versions',
     fields: { name: keyNameField, min_available_version: minVersion('Oldest version to retain') },
     handle: trimKey,
   }),
-  route({
+  route.reviewed({
     operation: 'delete',
     path: 'keys/:name/soft-delete',
     summary: 'Soft-delete a key, disabling it until it is restored',
     fields: { name: keyNameField },
     handle: (call, { name }) => softDeleteKey(call, name, true),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/soft-delete-restore',
     summary: 'Restore a soft-deleted key',
@@ -182,30 +183,31 @@ const keys: readonly Route<TransitFact>[] = [
 ];
 
 const importExportRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'read',
     path: 'wrapping_key',
     summary: 'Read the public wrapping key for imports',
     fields: {},
     handle: getOrCreateWrappingKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/import',
     summary: 'Import a key',
     fields: importKeyFields,
     handle: importKey,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'keys/:name/import_version',
     summary: 'Import the next version of an imported key',
     fields: importVersionFields,
     handle: importKeyVersion,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'derive-key/:name',
+    uses: { base_key_name: transitKey },
     summary: 'Create a symmetric key by ECDH',
     fields: deriveKeyFields,
     handle: deriveKey,
@@ -214,6 +216,8 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     route({
       operation: 'read',
       path: 'export/:type/:name',
+      uses: { name: transitKey },
+      exposes: keyMaterial,
       summary: 'Export a key',
       fields: exportFields,
       handle: exportKey,
@@ -224,6 +228,8 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     route({
       operation: 'read',
       path: 'byok-export/:destination/:source',
+      uses: { source: transitKey, destination: transitKey },
+      exposes: { ...keyMaterial, field: 'source' },
       summary: 'Export a wrapped key for import into another cluster',
       fields: byokExportFields,
       handle: exportWrappedKey,
@@ -233,12 +239,14 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'backup/:name',
+    uses: { name: transitKey },
+    exposes: keyMaterial,
     summary: 'Back up a key in plaintext',
     fields: { name: keyNameField },
     handle: backupKey,
   }),
   ...withAliases(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'restore',
       summary: 'Restore a key from a backup',
@@ -251,54 +259,75 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
 ];
 
 const cryptoRoutes: readonly Route<TransitFact>[] = [
-  route({
+  route.harmless({
     operation: 'write',
     path: 'encrypt/:name',
+    uses: { name: transitKey },
     summary: 'Encrypt data, creating the key if it does not exist',
     fields: encryptFields,
     // Report whether the key exists, so that a caller needs the `create` capability to create one implicitly.
     exists: (call, { name }) => readKeySettings(call.state, name) !== undefined,
     handle: encrypt,
   }),
-  route({ operation: 'write', path: 'decrypt/:name', summary: 'Decrypt', fields: decryptFields, handle: decrypt }),
-  route({
+  route.reviewed({
+    operation: 'write',
+    path: 'decrypt/:name',
+    uses: { name: transitKey },
+    summary: 'Decrypt',
+    fields: decryptFields,
+    handle: decrypt,
+  }),
+  route.harmless({
     operation: 'write',
     path: 'rewrap/:name',
+    uses: { name: transitKey },
     summary: 'Re-encrypt a ciphertext with the latest key version',
     fields: rewrapFields,
     handle: rewrap,
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'datakey/:plaintext/:name',
+    uses: { name: transitKey },
     summary: 'Generate a data key for envelope encryption',
     fields: dataKeyFields,
     handle: generateDataKey,
   }),
   ...withAlgorithm(
-    route({ operation: 'write', path: 'sign/:name', summary: 'Sign', fields: signFields, handle: sign }),
+    route.reviewed({
+      operation: 'write',
+      path: 'sign/:name',
+      uses: { name: transitKey },
+      summary: 'Sign',
+      fields: signFields,
+      handle: sign,
+    }),
   ),
   ...withAlgorithm(
-    route({
+    route.harmless({
       operation: 'write',
       path: 'verify/:name',
+      uses: { name: transitKey },
       summary: 'Verify a signature or an HMAC',
       fields: verifyFields,
       handle: verify,
     }),
   ),
   ...withAlgorithm(
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'hmac/:name',
+      uses: { name: transitKey },
       summary: 'Generate an HMAC',
       fields: hmacRequestFields,
       handle: generateHmac,
     }),
   ),
-  ...withAlgorithm(route({ operation: 'write', path: 'hash', summary: 'Hash', fields: hashFields, handle: hashInput })),
+  ...withAlgorithm(
+    route.harmless({ operation: 'write', path: 'hash', summary: 'Hash', fields: hashFields, handle: hashInput }),
+  ),
   ...withAliases(
-    route({
+    route.harmless({
       operation: 'write',
       path: 'random',
       summary: 'Generate random bytes',
@@ -321,6 +350,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'key versions' },
   facts: transitFacts,
+  inventory,
   standby: {
     // biome-ignore format: a list of globs
     ordinaryWrites: ['encrypt/*', 'decrypt/*', 'rewrap/*', 'datakey/*', 'sign/*', 'verify/*', 'hmac/*', 'hash', 'random', '*/csr'],

@@ -7,6 +7,7 @@ import { appRoles } from './find-role.ts';
 import { readRoleSettings } from './read-role.ts';
 import { roleFields, type AppRoleFieldValues } from './role-fields.ts';
 import { updateRole } from './write-role.ts';
+import { roleIdExposure } from './inventory.ts';
 
 type SettingName = keyof typeof roleFields;
 
@@ -38,7 +39,7 @@ function getDefaultValue(name: SettingName): unknown {
 }
 
 function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFact> {
-  return route({
+  return route.harmless({
     operation: 'read',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],
@@ -50,7 +51,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
 
 function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleFact> {
   const own = Object.fromEntries(names.map((name) => [name, roleFields[name]]));
-  return route({
+  return route.reviewed({
     operation: 'write',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],
@@ -68,7 +69,7 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
 }
 
 function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[]]): Route<AppRoleFact> {
-  return route({
+  return route.reviewed({
     operation: 'delete',
     path: `role/:role_name/${path}`,
     restrictedBy: ['role/:role_name'],
@@ -83,7 +84,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
 
 export const roleSettingRoutes: readonly Route<AppRoleFact>[] = [
   // Reading a role does not return its role ID, so a rule on the role does not bind this route.
-  { ...readRoute('role-id', ['role_id']), restrictedBy: [] },
+  { ...readRoute('role-id', ['role_id']), restrictedBy: [], exposes: roleIdExposure },
   writeRoute('role-id', ['role_id']),
   readRoute('local-secret-ids', ['local_secret_ids']),
   ...settings.flatMap(([path, ...names]) =>

@@ -89,3 +89,8 @@ export function deriveLoginPathPrincipal(
 function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
   return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
 }
+
+/** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
+export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
+  return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
+}

@@ -144,7 +144,7 @@ function formatRole(role: TokenRole): JsonObject {
 /** Returns the routes that manage token roles and create tokens from them. */
 export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'roles/:role_name',
       summary: 'Create or update a token role',
@@ -153,7 +153,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
       form: { update: 'merge', common: ['allowed_policies', 'orphan', 'renewable', 'token_period'] },
       handle: writeRole,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'roles/:role_name',
       summary: 'Read a token role',
@@ -164,7 +164,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         return { reply: { data: formatRole(role) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'roles',
       summary: 'List token roles',
@@ -175,7 +175,7 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         return { reply: { data: { keys: keys.map((key) => key.slice(prefix.length)) } } };
       },
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'roles/:role_name',
       summary: 'Delete a token role; existing tokens are not revoked',
@@ -185,9 +185,10 @@ export function roleRoutes(runtime: TokenEngineRuntime): readonly Route<TokenFac
         reply: {},
       }),
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'create/:role_name',
+      issues: 'token',
       summary: 'Create a token from a role',
       fields: { ...createTokenFields, role_name: name },
       onRepeat: 'supersede',

@@ -1,4 +1,5 @@
 // Routes of the userpass auth method.
+import { hash } from 'node:crypto';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -22,17 +23,26 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   description: 'Login with a username and password',
   irreplaceableLists: { users: 'passwords' },
   facts: userpassFacts,
+  inventory: {
+    findRevision: (state, name) => hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64'),
+    explainOtherAliases: () => undefined,
+    findLogin: (state, name) => ({
+      name,
+      path: `users/${name.toLowerCase()}`,
+      needsReplacement: users.find(state, name) !== undefined,
+    }),
+  },
   vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
-    route({
+    route.harmless({
       operation: 'list',
       path: 'users',
       summary: 'List users',
       fields: paginationFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username',
       summary: 'Create or update a user',
@@ -41,21 +51,21 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       form: { update: 'merge', common: ['password', ...tokenFormFields] },
       handle: writeUser,
     }),
-    route({
+    route.harmless({
       operation: 'read',
       path: 'users/:username',
       summary: "Read a user's token settings",
       fields: usernameFields,
       handle: (call, fields) => readUser(call, fields.username),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'users/:username',
       summary: 'Delete a user; existing tokens remain valid until they expire or are revoked',
       fields: usernameFields,
       handle: (_call, fields) => ({ facts: [{ type: 'userRemoved', name: fields.username }], reply: {} }),
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username/password',
       restrictedBy: ['users/:username'],
@@ -63,7 +73,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       fields: passwordFields,
       handle: updateUser,
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'users/:username/policies',
       restrictedBy: ['users/:username'],
@@ -71,7 +81,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       fields: policyFields,
       handle: updateUser,
     }),
-    route({
+    route.harmless({
       operation: 'write',
       path: 'login/:username',
       summary: 'Log in with a username and password',

@@ -8,7 +8,7 @@ import { errors, jwtVerify, SignJWT } from 'jose';
 import { provenanceClaim, createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import { requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import { roleNameField } from '../../roles/role-name.ts';
-import { oidcKeyPrefix } from '../keys.ts';
+import { oidcKeyPrefix, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcKeysOrRolesMax, signedTokenLengthMax } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
 import { renderClaims } from './claims.ts';
@@ -24,6 +24,7 @@ import {
   listPublishedKeyVersions,
   type PublishedKeyVersion,
 } from './signing-keys.ts';
+import { unknownTtl } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -135,11 +136,17 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/token/:name',
+    exposes: {
+      kind: 'identity-token',
+      field: 'name',
+      prefix: oidcRolePrefix,
+      findTtlSeconds: (state, name) => findRole({ state }, name)?.ttlSeconds ?? unknownTtl,
+    },
     summary: 'Generate an identity token for the caller',
     fields: { name: roleNameField },
     handle: signToken,
   }),
-  route({
+  route.harmless({
     operation: 'write',
     path: 'oidc/introspect',
     summary: 'Check whether an identity token is active',
@@ -149,7 +156,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     },
     handle: introspect,
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/.well-known/openid-configuration',
     summary: 'Read the OIDC discovery document',
@@ -167,7 +174,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
       return pinDefaultIssuer(call, { reply: buildPublicDocumentReply(body) });
     },
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/.well-known/keys',
     summary: 'Read the public keys that verify identity tokens',
@@ -175,14 +182,14 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     isPublic: true,
     handle: async (call) => ({ reply: buildJwksReply(await listIdentityTokenKeys(call)) }),
   }),
-  route({
+  route.harmless({
     operation: 'read',
     path: 'oidc/config',
     summary: 'Read the identity token issuer',
     fields: {},
     handle: (call) => ({ reply: { data: { issuer: readOidcConfig(call).issuer } } }),
   }),
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/config',
     summary: 'Set the identity token issuer',

@@ -84,7 +84,7 @@ function formatProvider(call: Call, provider: OidcProvider): JsonObject {
 }
 
 export const providerRoutes: readonly Route<IdentityFact>[] = [
-  route({
+  route.reviewed({
     operation: 'write',
     path: 'oidc/provider/:name',
     summary: 'Create or update an OIDC provider',
@@ -99,6 +99,7 @@ export const providerRoutes: readonly Route<IdentityFact>[] = [
   }),
   ...createReadAndDeleteRoutes({
     kind: 'provider',
+    exposes: 'nothing',
     format: (call, name) => {
       const provider = findProvider(call.state, name);
       return provider && formatProvider(call, provider);
@@ -108,7 +109,7 @@ export const providerRoutes: readonly Route<IdentityFact>[] = [
         throw new LockstepError('invalid-input', `deletion of OIDC provider "${name}" not allowed`);
     },
   }),
-  route({
+  route.harmless({
     operation: 'list',
     path: 'oidc/provider',
     summary: 'List OIDC providers',

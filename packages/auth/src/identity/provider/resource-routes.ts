@@ -8,6 +8,7 @@ import type { IdentityFact } from '../facts.generated.ts';
 import { type ResourceKind, resourceIndexKey, resourceStorageKey } from './keys.ts';
 import { resourceNameLengthMax, resourcesPerKindMax } from './limits.ts';
 import { readIndex } from './records.ts';
+import type { Exposure } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -45,6 +46,7 @@ export function normalizeList(list: readonly string[]): readonly string[] {
 
 interface ResourceReader {
   readonly kind: ResourceKind;
+  readonly exposes: Exposure | 'nothing';
   /** Returns the response's data, or undefined if the resource does not exist. */
   readonly format: (call: Call, name: string) => JsonObject | undefined;
   readonly requireDeletable?: (call: Call, name: string) => void;
@@ -53,6 +55,7 @@ interface ResourceReader {
 /** Returns the routes that read and delete one resource. */
 export function createReadAndDeleteRoutes({
   kind,
+  exposes,
   format,
   requireDeletable,
 }: ResourceReader): readonly Route<IdentityFact>[] {
@@ -61,6 +64,7 @@ export function createReadAndDeleteRoutes({
     route({
       ...common,
       operation: 'read',
+      exposes,
       summary: `Read an OIDC ${kind}`,
       handle: (call, { name }) => {
         const data = format(call, name);
@@ -68,7 +72,7 @@ export function createReadAndDeleteRoutes({
         return { reply: { data } };
       },
     }),
-    route({
+    route.reviewed({
       ...common,
       operation: 'delete',
       summary: `Delete an OIDC ${kind}`,

@@ -1,11 +1,10 @@
 // Finds a principal by a name or a credential. The input may be a token, so no error or result repeats it.
-import { deriveSecretIdPrincipal } from '@lockstep/auth/approle/credential-store';
 import type { Entity } from '@lockstep/auth/identity/facts.generated';
 import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
-import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { deriveLoginPathPrincipal, deriveLoginPrincipal, deriveSecretIdPrincipal } from '@lockstep/auth/token/links';
 import {
   getTokenNamespace,
   readTokenLinks,
@@ -26,7 +25,6 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
-import { appRoles } from '@lockstep/auth/approle/find-role';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
 import type { Authorizer, EngineRunner } from '../../request/runtime-interfaces.ts';
 import { listCredentialMounts } from '../../request/resolve-mount.ts';
@@ -42,6 +40,7 @@ import {
   scanTokens,
 } from './credentials.ts';
 import { findHolder, listEntityPrincipals } from './holder.ts';
+import { findEngine } from '../../apply/mount-engines.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
@@ -308,11 +307,8 @@ function listLoginNames(search: Search): readonly { readonly mount: AuthMount; r
   if (search.text.startsWith('spiffe://')) return [];
   return listAuthMounts(search).map((mount) => {
     const name = removeAuthPath(search.text, mount);
-    const mayBeRole = mount.kind === 'approle' && name !== search.text && /^[\w.-]{1,512}$/.test(name);
-    return {
-      mount,
-      name: (mayBeRole ? appRoles.find(getScanState(search.runtime, mount.id), name)?.roleId : undefined) ?? name,
-    };
+    const inventory = name === search.text ? undefined : findEngine({ class: 'auth', kind: mount.kind })?.inventory;
+    return { mount, name: inventory?.findRoleAlias?.(getScanState(search.runtime, mount.id), name) ?? name };
   });
 }
 

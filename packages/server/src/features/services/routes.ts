@@ -60,9 +60,10 @@ export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly 
 
 function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'services/:name',
+      issues: 'token',
       summary: 'Create or replace a service, with its policy and roles',
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
@@ -71,9 +72,10 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
         return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
       },
     }),
-    route({
+    route.reviewed({
       operation: 'write',
       path: 'services/:name/confirm',
+      issues: 'token',
       summary: "Confirm a contained principal's changes to a service, and end its suspension",
       fields: {
         name,
@@ -81,7 +83,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       },
       handle: (call, fields) => confirmService(runtime, call, fields.name, fields.version),
     }),
-    route({
+    route.reviewed({
       operation: 'delete',
       path: 'services/:name',
       summary: 'Delete a service with its policy and roles, and revoke its tokens',
@@ -94,7 +96,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
 
 function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
   return [
-    route({
+    route.harmless({
       operation: 'read',
       path: 'services/:name',
       summary: 'Read a service, and what is delivered to it',
@@ -104,7 +106,7 @@ function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
         return { reply: { data: formatService(runtime, scope, requireService(runtime, scope, fields.name)) } };
       },
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'services',
       summary: 'List the services that the token can read',
@@ -112,7 +114,7 @@ function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       isPublic: true,
       handle: async (call, page) => ({ reply: { data: await listServices(runtime, call, page) } }),
     }),
-    route({
+    route.harmless({
       operation: 'list',
       path: 'host-groups',
       summary: 'List the host groups, with their services, policies and roles',

@@ -5,7 +5,7 @@ import { getMountNamespace, type NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { withWorkBudgetSync, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/engine-kv/keys';
+import { parseRotationIndexKey, rotationIndexPrefix } from '@lockstep/contract/rotation-index';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
@@ -17,7 +17,7 @@ import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
 export function createSecretRotationsRoute(runtime: Authorizer): Route<never> {
-  return createRouteFactory<never>()({
+  return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'secret-rotations',
     summary: 'List the KV secrets that are due for rotation, in the namespace and its descendants',
