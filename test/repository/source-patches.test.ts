@@ -53,8 +53,8 @@ test('no other file patches modules', () => {
   const known = [
     ...patchModules,
     newerBuild,
-    // This test replaces the same text as the simulated next release.
-    'packages/cli/src/import/earlier-version.external.test.ts',
+    // This hook replaces the same text as the simulated next release.
+    'test/integration/upgrade/older-build.fixture.ts',
     'test/simulator/load-mutant.ts',
     'test/support/patch-sources.ts',
     'test/support/patch-syncs.ts',

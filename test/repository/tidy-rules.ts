@@ -64,7 +64,7 @@ const keyParsers = [
 
 /** The pipeline, the entry points that start it, and the dispatchers of node routes. */
 const handlerCallers =
-  /\/src\/(request\/(pipeline\/|nested-requests)|listeners\/|node\/(node\.ts|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
+  /\/src\/(request\/(pipeline\/|nested-requests)|listeners\/|node\/(node\.ts|node-routes|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
 
 /** Files that call an engine for the server or another mount, and so without a client. */
 const internalCallers =
