@@ -94,7 +94,7 @@ const rows: readonly Row[] = [
 
   { name: 'chaos', part: 'faults', tier: 'full', limitMinutes: 20,
     summary: 'Inject network, process, clock and disk faults under load',
-    file: 'test/faults/chaos/main.ts', options: '--minutes 1 --seed $SEED', longOptions: '--seed $SEED' },
+    file: 'test/faults/chaos/main.ts', options: '--minutes 1 --seed $SEED', longOptions: '--minutes 10 --seed $SEED' },
   { name: 'chaos-database', part: 'faults', tier: 'full', limitMinutes: 30,
     test: 'chaos', options: 'database --kills 8 --seed $SEED', longOptions: 'database --seed $SEED',
     tools: ['mariadbd', 'redis-server'] },
