@@ -31,6 +31,7 @@ import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
 import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
 import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
+import type { SecretRevision } from './secret-revision.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -80,15 +81,6 @@ export interface Reply {
   readonly credentialAccessor?: string;
   /** How long a client may cache an unleased value. Returned as `lease_duration` with an empty `lease_id`. */
   readonly refreshSeconds?: number;
-}
-
-/** Identifies a version of a secret, even if the secret is deleted and created again. */
-export interface SecretRevision {
-  readonly version: number;
-  /** The version's creation time, in milliseconds since the Unix epoch. */
-  readonly writtenMs: number;
-  /** The `ReadableState.version` of its data, which orders the revisions. */
-  readonly stateVersion: number;
 }
 
 /** The response to a login or token request, in the shape of Vault's `auth` object. */

@@ -1,4 +1,5 @@
-import type { Call, Decision, SecretRevision } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';

@@ -1,7 +1,7 @@
 // Decides whether an exposed secret has been replaced. A new version does not show that, because a rollback, a repeated
 // write and a patch of another key all keep the exposed value.
 import { hash } from 'node:crypto';
-import type { SecretRevision } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { isRawNumber, type Json } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { secretVersionStorageKey } from './keys.ts';

@@ -1,5 +1,6 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, Capability, Engine, EngineRoute, Reply, SecretRevision } from '@lockstep/contract/engine';
+import type { Call, Caller, Capability, Engine, EngineRoute, Reply } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';

@@ -1,5 +1,6 @@
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
-import type { Capability, SecretRevision } from '@lockstep/contract/engine';
+import type { Capability } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { findMountRecordByPath } from '@lockstep/engine-system/mount-table';
 import type { StoredUse } from '../../apply/inventory/facts.generated.ts';

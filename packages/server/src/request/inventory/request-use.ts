@@ -1,5 +1,6 @@
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
-import type { EncodedDecision, SecretRevision } from '@lockstep/contract/engine';
+import type { EncodedDecision } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { LockstepError } from '@lockstep/contract/errors';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { AdmittedRequest } from '../admitted-request.ts';

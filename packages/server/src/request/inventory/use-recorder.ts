@@ -1,5 +1,5 @@
 import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
-import type { SecretRevision } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { createGap, type GapReason } from '../../apply/inventory/coverage.ts';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';

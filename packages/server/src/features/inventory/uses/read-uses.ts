@@ -1,6 +1,7 @@
 // Reads the record of uses. The iterators read in pages, yield to the event loop, and have no defined order. They do no
 // authorization. Call `flushMembers` first, and report the result of `readEvidence` with theirs.
-import type { Capability, SecretRevision } from '@lockstep/contract/engine';
+import type { Capability } from '@lockstep/contract/engine';
+import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { scanKeys } from '@lockstep/contract/scan-keys';
