@@ -16,7 +16,6 @@ import type { ResolvedMount } from './resolution.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { getCallScope, type Scope } from './scope.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
-import { mapYielding } from '@lockstep/contract/work-budget';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
 import { handleRequest } from './pipeline/handle-request.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
@@ -81,17 +80,23 @@ export async function readAsServer(
 /**
  * Runs a write or delete route without an ACL check, and applies its facts to a step of the overlay. Commits nothing. The
  * route must neither issue a lease or token, nor change an external system.
+ *
+ * @param pace - Lets the event loop run before each fact. Later reads can then see the writes of other requests.
  */
 export async function previewAsServer(
   runtime: EngineRunner,
   client: Call,
   request: NestedRequest & { readonly overlay: StateOverlay; readonly step?: number },
+  pace?: () => Promise<void>,
 ): Promise<EncodedDecision> {
   const decision = await runHandler(runtime, client, request);
   const { view, engine } = request.mount;
   const state = request.overlay.write(view.id, request.step);
   const at = { index: LogIndex(0), timeMs: client.now, factVersion: client.factVersion };
-  await mapYielding(decision.facts ?? [], (fact) => engine.apply(state, fact, at));
+  for (const fact of decision.facts ?? []) {
+    await pace?.();
+    engine.apply(state, fact, at);
+  }
   return decision;
 }
 

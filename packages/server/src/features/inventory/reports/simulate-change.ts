@@ -57,8 +57,7 @@ async function runHandler(context: ReportContext, { overlay }: Simulation, chang
   const target = findTarget(runtime, scope, operation, path);
   if (target === undefined || !visibility.showsChange(scope, path, operation)) throwUnevaluated('permission denied');
   const request = { ...target, data: fields, overlay, step: index };
-  const { reply } = await withWorkBudget(() => previewAsServer(runtime, call, request));
-  await context.pace();
+  const { reply } = await withWorkBudget(() => previewAsServer(runtime, call, request, context.pace));
   const ownerId = typeof reply === 'function' ? undefined : reply.data?.['canonical_id'];
   const group = typeof ownerId === 'string' ? readGroup(overlay.read(target.mount.view.id), ownerId) : undefined;
   const current = { ...context.current, state: overlay.read.bind(overlay) };
