@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
+import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
 import { containmentCodec } from '@lockstep/auth/token/facts.generated';
-import { toFactRecord } from '@lockstep/server/features/containment/store';
+import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { expect, onTestFinished, test } from 'vitest';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
@@ -35,7 +36,8 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
   await fill('peer', 9_999);
   await contain('limited/', 'a');
   await expect(contain('limited/', 'b')).rejects.toThrow('at most 20000 blocks');
-  await fill('root', 9_999);
+  // The node starts from the recording, which has blocks of its own.
+  await fill('root', 9_999 - readContainmentCounter(getStore(node.runtime), 'blocks/root'));
   await contain('', 'a');
   await restore(snapshot);
   await expect(contain('', 'b')).rejects.toThrow('at most 20000 blocks');
