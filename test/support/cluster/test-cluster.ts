@@ -131,6 +131,7 @@ export class TestCluster implements AsyncDisposable {
     if (isNew) await this.initialize();
     for (const node of this.nodes) await node.waitUntilServing();
     if (this.#options.isInProcess !== true) for (const node of this.nodes) await node.waitUntilReady();
+    if (isNew && this.nodes.length > 1) for (const node of this.nodes) await node.waitForPeers();
     if (isNew && this.#options.hasKv === true)
       await (await this.waitForLeader()).data('POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
     if (this.#options.regions !== undefined) await this.waitForPrimaryRegion();

@@ -256,6 +256,14 @@ export class TestNode implements DevNodeFiles {
     await this.#waitForStatus('sys/health?standbyok=true');
   }
 
+  /** Waits until the node can query all members. Two followers can connect seconds after both serve requests. */
+  async waitForPeers(): Promise<void> {
+    await this.until('its connections to all members', async () => {
+      const { failed_nodes: failed } = await this.data('GET', 'sys/login-failures?all_nodes=true');
+      return Array.isArray(failed) && failed.length === 0;
+    });
+  }
+
   /** Waits until the node responds, even if it is sealed. */
   async waitUntilResponding(): Promise<void> {
     await this.#waitForStatus('sys/seal-status');
