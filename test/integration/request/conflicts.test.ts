@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { identity } from '@lockstep/auth/identity/engine';
 import { type Call, createRouteFactory, defineEngine, type Engine, type Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
@@ -144,6 +145,27 @@ describe('a handler that states no expectation', () => {
     ['runs once if it records nothing', 'read', 'other', writePolicy('read'), 1],
   ] as const)('%s', async (_name, operation, reader, change, expected) => {
     expect(await countRuns({ operation, path: `probe/${reader}` }, change)).toBe(expected);
+  });
+
+  test.each([
+    ['withdraws a refusal if a key that it read has changed', 'read', 'invalid-input', 2],
+    ['keeps a refusal if its reads are current', 'unread', 'invalid-input', 'invalid-input'],
+    ['keeps the failure of an external system', 'read', 'unavailable', 'unavailable'],
+  ] as const)('%s', async (_name, changed, code, expected) => {
+    const refuse = async () => {
+      await node.runtime.withoutTracking(writePolicy(changed));
+      throw new LockstepError(code, code);
+    };
+    const result = await countRuns({ operation: 'write', path: 'probe/other' }, refuse).catch(String);
+    expect(result).toEqual(typeof expected === 'number' ? expected : expect.stringContaining(expected));
+  });
+
+  test('keeps a refusal that follows a write of its own', async () => {
+    const refuse = async () => {
+      await writePolicy('read')();
+      throw new LockstepError('invalid-input', 'refused');
+    };
+    await expect(countRuns({ operation: 'write', path: 'probe/other' }, refuse)).rejects.toThrow('refused');
   });
 
   test("depends on its caller's policies and entity, but not on the mount table, a renewal or a login", async () => {

@@ -234,6 +234,8 @@ export class Runtime implements Authorizer, EngineRunner {
     // Apply refuses the transaction if a restore follows this check.
     const bound = this.#round.getStore()?.restoredIndex;
     if (bound !== undefined && bound !== this.restoredIndex) return Promise.reject(createRestoredError());
+    const reads = this.#tracking.getStore()?.reads;
+    if (reads !== undefined) reads.hasWritten = true;
     return this.withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 

@@ -18,6 +18,7 @@ import type { WriteOutcome } from '../../../apply/pending-writes.ts';
 import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
 import { replayReply, findIdempotencyRecord, requireLiveRetry, requireRevocable } from './idempotency.ts';
+import { isClientError } from './token-uses.ts';
 import { runEffects } from './run-effects.ts';
 import {
   encodeTransaction,
@@ -46,6 +47,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     await requireLiveRetry(request, idempotency?.version !== attempt.first.idempotencyVersion);
   const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
   const decision = await runHandler(runtime, attempt, previous?.results);
+  if ('conflict' in decision) return { kind: 'retry', conflict: decision.conflict };
   if (decision.login !== undefined) await attempt.chargeLogin();
   trace?.endStep('handle');
   if (idempotency !== undefined) requireRevocable(decision);
@@ -101,18 +103,33 @@ function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedD
   return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
 }
 
-function runHandler(
+/**
+ * Returns the handler's decision, or a conflict if it refuses a write after a key that it read has changed. A handler that
+ * yields can see a part of another request's changes, and its error would then describe a state that never existed.
+ */
+async function runHandler(
   runtime: Runtime,
   { request, admitted, noteLogin }: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
-): Promise<EncodedDecision> {
+): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
   const { route, call, reads, fields } = admitted;
   const decide = (): Promise<EncodedDecision> =>
     runtime.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
   const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
-  return runtime.scheduler.run(kind, getNetworkPrefix(request), route.isPriority ? undefined : request.signal, decide);
+  const signal = route.isPriority ? undefined : request.signal;
+  try {
+    return await runtime.scheduler.run(kind, getNetworkPrefix(request), signal, decide);
+  } catch (error) {
+    // A repeated login would count twice toward the lockout of an external directory.
+    const isWrite = route.operation !== 'read' && route.operation !== 'list' && !route.isPublic;
+    if (!isWrite || reads.hasWritten || !isClientError(error)) throw error;
+    const versions = reads.take<never>([]).filter((expect) => expect.kind === 'unchanged');
+    const conflict = runtime.findUnmetExpectation(versions, call.now);
+    if (conflict === undefined) throw error;
+    return { conflict };
+  }
 }
 
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */

@@ -70,11 +70,8 @@ export async function consumeTokenUseOnFailure(
   }
 }
 
-/**
- * Returns true if a request that fails with this error counts against its token's use limit. Retryable errors and
- * unknown outcomes are not counted.
- */
-function isClientError(error: unknown): boolean {
+/** Reports whether the error blames the request. Retryable errors and unknown outcomes do not. */
+export function isClientError(error: unknown): boolean {
   return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
 }
 
