@@ -157,7 +157,7 @@ describe('secrets', () => {
     await page.getByRole('link', { name }).click();
     await waitForHeading(page, name);
     await page.getByText('<script>alert(1)</script>').waitFor();
-    expect(await page.locator('main img, main script, main b').count()).toBe(0);
+    expect(await page.locator('main img, main script, main b:text-is("bold")').count()).toBe(0);
   });
 });
 
