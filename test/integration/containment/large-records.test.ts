@@ -27,7 +27,8 @@ const record = (facts: readonly FactRecord[]) =>
   runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
 const readStatus = async (principal: string) => (await write('sys/containment/status', { principal })).data;
 const flushMembers = createUseFlush(runtime, node.consensus);
-const scan = () => new ContainmentScanner({ runtime, flushMembers }).run(new AbortController().signal);
+const scan = () =>
+  new ContainmentScanner({ runtime, consensus: node.consensus, flushMembers }).run(new AbortController().signal);
 const { factVersion } = runtime;
 
 async function mountPki(path: string): Promise<MountId> {

@@ -222,22 +222,63 @@ describe.concurrent('a service that keeps running', () => {
     expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
   });
 
-  test.for<[string, string, Record<string, unknown>]>([
+  describe.for<[string, string, Record<string, unknown>]>([
     ['its auth method moves', 'sys/remount', { from: 'auth/jwt', to: 'auth/old' }],
     ['its owner leaves the group with the record', 'identity/group/name/parent', { member_group_ids: [] }],
-  ])('loses its certificates, and has its reads listed, once %s', async ([, changedPath, change]) => {
+  ])('until %s', ([, changedPath, change]) => {
+    async function containAuthor() {
+      const { admin, ann, operator } = await createShop();
+      const memberIds = [await admin.read('data.id', 'identity/group/name/shop')];
+      await admin.write('identity/group/name/parent', { member_group_ids: memberIds });
+      await admin.write('sys/service-owners/parent', { runs_on: [stolen.runs_on] });
+      await ann.write(path, stolen);
+      const service = await logInAsThief(admin);
+      await canRead(service);
+      const serial = await issueCertificate(service);
+      return { admin, operator, serial, principal: (await operator.contain(ann.token)).containment.id };
+    }
+
+    test.for(['status', 'release'])('loses its certificates, and has its reads listed, before a %s', async (next) => {
+      const { admin, operator, serial, principal } = await containAuthor();
+      await admin.write(changedPath, change);
+      await expect.poll(() => admin.status('POST', `sys/containment/${next}`, { principal })).toBe(200);
+      expect(listPaths((await operator.waitForScan(principal)).replace)).toContain(secret);
+      expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    });
+
+    test('leaves the evidence of a released containment incomplete', async () => {
+      const { admin, operator, principal } = await containAuthor();
+      await admin.write('sys/containment/release', { principal });
+      expect((await operator.readStatus(principal)).evidence.is_complete).toBe(true);
+      await admin.write(changedPath, change);
+      expect((await operator.readStatus(principal)).evidence.problems).toEqual([expect.stringContaining(name)]);
+      await admin.write('sys/containment/dismiss', { principal, items: 'evidence' });
+      await admin.send('DELETE', path);
+      expect((await operator.readStatus(principal)).is_resolved).toBe(true);
+    });
+  });
+
+  test('has its reads listed if an owner record interrupts its suspension', async () => {
     const { admin, ann, operator } = await createShop();
-    const memberIds = [await admin.read('data.id', 'identity/group/name/shop')];
-    await admin.write('identity/group/name/parent', { member_group_ids: memberIds });
-    await admin.write('sys/service-owners/parent', { runs_on: [stolen.runs_on] });
     await ann.write(path, stolen);
-    const service = await logInAsThief(admin);
-    await canRead(service);
-    const serial = await issueCertificate(service);
     const { id } = (await operator.contain(ann.token)).containment;
-    await admin.write(changedPath, change);
-    await expect.poll(() => admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
+    await approve(admin, stolen.runs_on);
+    await expect.poll(async () => canRead(await logInAsThief(admin))).toBe(true);
+    await admin.send('DELETE', 'sys/service-owners/shop');
     expect(listPaths((await operator.waitForScan(id)).replace)).toContain(secret);
+  });
+
+  test.for(['status', 'release'])('may be deleted after a %s and a confirmation', async (action) => {
+    const { admin, ann, bob, operator } = await createShop();
+    await approve(admin, job);
+    await ann.write(path, orders);
+    const principal = (await operator.contain(ann.token)).containment.id;
+    await admin.write(`sys/containment/${action}`, { principal });
+    await confirm(bob);
+    // The leader checks the services before any scan.
+    await operator.contain((await admin.createToken({})).token);
+    await bob.send('DELETE', path);
+    expect((await operator.readStatus(principal)).is_resolved).toBe(true);
   });
 
   test.for(['moved', 'deleted'])('does not regain its credentials if it is suspended, and then %s', async (how) => {
@@ -365,6 +406,18 @@ test.for(['ann', 'bob'] as const)(
     expect(listPaths((await operator.contain(members.ann.token)).replace)).toContain(secret);
   },
 );
+
+test('lists the reads of a service that was deleted just before a restart', async () => {
+  const { admin, ann, operator } = await createShop();
+  await admin.write('sys/service-owners/shop', { runs_on: [stolen.runs_on] });
+  await ann.write(path, stolen);
+  await canRead(await logInAsThief(admin));
+  const { id } = (await operator.contain(ann.token)).containment;
+  await admin.send('DELETE', path);
+  await node.stop();
+  await node.start();
+  expect(listPaths((await operator.waitForScan(id)).replace)).toContain(secret);
+});
 
 // This test comes last, because a restore leaves a gap in every namespace's evidence.
 test('a restore brings a deleted service on Kubernetes back as suspended', async () => {

@@ -1,5 +1,6 @@
 // A service's credentials derive from whoever chose its place. See "Services" in docs/design/containment.md.
-import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { isBlocked, listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readItem } from '@lockstep/auth/token/containment/records';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
@@ -14,6 +15,11 @@ import { isWithinOwnerRecord } from './owner-records.ts';
 import { findScope } from './scope.ts';
 
 type Reader = Pick<StateReader, 'state'>;
+
+/** A place item's revision is the ID of an approved place, `suspendedPlace`, or empty after a confirmation, move or deletion. */
+export const placeItemPrefix = 'place/';
+export const suspendedPlace = '-';
+export const getPlaceItemId = (id: NamespaceId, { name }: ServiceRecord): string => `${placeItemPrefix}${id}/${name}`;
 
 /**
  * Returns the links that a new credential of a service inherits. Within an owner record, each link of its place is wrapped
@@ -94,7 +100,21 @@ function hasApprovalEnded(runtime: Reader, { namespace, name, placeId, link }: W
   return !isConfirmed && !isApproved(runtime, namespace, service);
 }
 
-function isApproved(runtime: Reader, namespace: NamespaceId, { definitionJson, loginMount }: ServiceRecord): boolean {
+/** A suspension lasts until the place items record its end. Otherwise, no scan would follow a short approval. */
+function isApproved(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
+  if (!isCovered(runtime, namespace, service)) return false;
+  const tokens = untrack(runtime).state(clusterMounts.token);
+  const blocks = isBlocked(tokens, () => service.placeLinks) ? listRefusingBlocks(tokens, service.placeLinks) : [];
+  return blocks.every(
+    ({ key }) => readItem(tokens, key, getPlaceItemId(namespace, service))?.revision !== suspendedPlace,
+  );
+}
+
+export function isCovered(
+  runtime: Reader,
+  namespace: NamespaceId,
+  { definitionJson, loginMount }: ServiceRecord,
+): boolean {
   const reader = untrack(runtime);
   const scope = findScope(reader, namespace);
   return (
@@ -103,7 +123,7 @@ function isApproved(runtime: Reader, namespace: NamespaceId, { definitionJson, l
 }
 
 /** A move or a successor has another ID, and a confirmation keeps it. */
-const getPlaceId = ({ movedMs, createdMs }: ServiceRecord): string => (movedMs || createdMs).toString(36);
+export const getPlaceId = ({ movedMs, createdMs }: ServiceRecord): string => (movedMs || createdMs).toString(36);
 
 const untrack = (runtime: Reader): Reader => ({
   state: (mount) =>

@@ -28,8 +28,9 @@ export const containmentFeature: Feature = {
   routes: ({ runtime, use }) => [
     { mount: 'token', engine: containmentRoutes(runtime, use(inventoryFeature).flushMembers), isNamespaced: true },
   ],
-  leaderTasks: ({ runtime, use }) => {
-    const containments = new ContainmentScanner({ runtime, flushMembers: use(inventoryFeature).flushMembers });
+  leaderTasks: ({ runtime, consensus, use }) => {
+    const { flushMembers } = use(inventoryFeature);
+    const containments = new ContainmentScanner({ runtime, consensus, flushMembers });
     const retirements = new RetirementScanner(runtime);
     const intervalMs = expirySweepIntervalMs;
     return [

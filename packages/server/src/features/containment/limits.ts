@@ -22,7 +22,7 @@ export const callersPerScanMax = 1_000;
 export const credentialsListedMax = 20;
 /** Maximum length of a listed credential's name. All listed names must fit in one fact. */
 export const listedNameLengthMax = 512;
-/** Maximum gaps in the recorded uses, and maximum paths of deleted mounts, that a status lists. */
+/** Maximum gaps in the recorded uses, paths of deleted mounts or unscanned services that a status lists. */
 export const gapsListedMax = 10;
 /** Revocations or items per transaction. Applying one takes a few milliseconds. */
 export const recordsPerBatchMax = 128;
@@ -33,6 +33,8 @@ export const listingDurationMsMax = 10_000;
  * grows by one after each scan without a change, so a database that stays down costs 1% of the leader's time.
  */
 export const rescanPauseFactor = { min: 4, max: 100 } as const;
+/** Maximum pause between two checks for suspended services, which delays their scans and the end of a suspension. */
+export const suspensionPauseMsMax = 5_000;
 /** Time after which a request starts no further rotation, so that it responds before its deadline. */
 export const rotationDurationMsMax = 10_000;
 /** Maximum items or containments in one page, and items in one dismissal. */

@@ -17,7 +17,7 @@ import type { Runtime } from '../../request/runtime.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
-import { evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
+import { checkScan, evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
 import { getStore, listItems } from './store.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
 
@@ -29,7 +29,7 @@ export async function dismissItems(
   { items: names, reason }: { readonly items: readonly string[]; readonly reason: string },
 ): Promise<Decision<TokenFact>> {
   const { key } = containment;
-  const { problems } = requireScan(runtime, containment);
+  const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   const open = new Set(await filterOpenItems(runtime, call, stored));
   const entries = await mapYielding(stored, (item) => {
@@ -73,7 +73,7 @@ export async function dismissItems(
 
 /** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */
 export async function rotateAccounts(runtime: Runtime, call: Call, containment: Containment): Promise<RotateResponse> {
-  requireScan(runtime, containment);
+  await requireScan(runtime, containment);
   const endMs = Math.min(performance.now() + rotationDurationMsMax, call.deadline);
   const accounts = await listOpenItems(runtime, call, containment, 'static-account');
   const rotated: string[] = [];
@@ -112,7 +112,7 @@ export async function release(runtime: Runtime, call: Call, containment: Contain
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
-  if (!readScan(call.state, key).isFinished)
+  if (!(await checkScan(runtime, containment, readScan(call.state, key))).isFinished)
     throw new LockstepError(
       'failed-precondition',
       'credentials of this principal are still being revoked; read the status',
@@ -153,8 +153,8 @@ async function listOpenItems(
   );
 }
 
-function requireScan(runtime: Runtime, { key }: Containment): ReturnType<typeof readScan> {
-  const scan = readScan(getStore(runtime), key);
+async function requireScan(runtime: Runtime, containment: Containment): ReturnType<typeof checkScan> {
+  const scan = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
   if (scan.scannedMs > 0) return scan;
   throw new LockstepError(
     'failed-precondition',

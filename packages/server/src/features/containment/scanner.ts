@@ -1,3 +1,4 @@
+import { hasBlocksKey } from '@lockstep/auth/token/containment/blocks';
 import {
   containmentPrefix,
   endingIndexPrefix,
@@ -8,9 +9,10 @@ import {
   readScan,
 } from '@lockstep/auth/token/containment/records';
 import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
-import { rootNamespace, TimeMs } from '@lockstep/contract/ids';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
+import type { Consensus } from '@lockstep/core/port';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { recordInBatches } from '../../request/batches.ts';
@@ -29,8 +31,9 @@ import { countRoom, findContainmentScope, getStore, toFactRecord } from './store
 import { SuspensionMonitor } from './suspension-monitor.ts';
 
 interface ScannerOptions {
-  readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures' | 'estimateNowMs'>;
+  readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures'>;
   readonly flushMembers: FlushMembers;
+  readonly consensus: Pick<Consensus, 'status'>;
 }
 
 /** An unfinished containment, as it was when the scan began. */
@@ -81,13 +84,13 @@ export class ContainmentScanner {
         this.#writtenIndex = restoredIndex;
       });
     if (readContainmentCounter(getStore(runtime), 'ending') === 0) {
-      if (readContainmentCounter(getStore(runtime), 'contained') > 0) await this.#checkSuspensions(signal);
+      if (getStore(runtime).get(hasBlocksKey) !== undefined) await this.#checkSuspensions(signal);
       return false;
     }
     const startMs = performance.now();
     const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
     const targets = await this.#listTargets();
-    await this.#checkSuspensions(signal);
+    const isChecked = await this.#checkSuspensions(signal);
     if (startMs < this.#pausedUntilMs && targets.every(({ scan }) => scan.scannedMs > 0)) return false;
     const result = await this.#revokeMatching(call, targets);
     const { unlinked, hasRevoked } = result;
@@ -109,7 +112,7 @@ export class ContainmentScanner {
         const listed = await runtime.jobFailures.attempt(`the listing of ${name}`, () => this.#storeItems(search));
         problems = listed ?? [...problems, scanProblems.listing];
       }
-      if (!result.isComplete) problems = [...problems, scanProblems.reading];
+      if (!result.isComplete || !isChecked) problems = [...problems, scanProblems.reading];
       if (result.failed.has(tally)) problems = [...problems, scanProblems.revoking];
       await runtime.jobFailures.attempt(`the update of ${name}`, () =>
         this.#storeScan(target, { problems, scannedMs: call.now }),
@@ -121,10 +124,10 @@ export class ContainmentScanner {
     return hasRevoked;
   }
 
-  async #checkSuspensions(signal: AbortSignal): Promise<void> {
-    const { runtime } = this.#options;
-    await runtime.jobFailures.attempt('the check for suspended services', () =>
-      this.#suspensions.check({ now: TimeMs(Math.floor(runtime.estimateNowMs(0))), signal }),
+  #checkSuspensions(signal: AbortSignal): Promise<boolean | undefined> {
+    const { runtime, consensus } = this.#options;
+    return runtime.jobFailures.attempt('the check for suspended services', () =>
+      this.#suspensions.check(signal, consensus.status().raft.term).then(() => true),
     );
   }
 

@@ -178,7 +178,7 @@ export async function listSuspendedServices(
   return names.flat().sort();
 }
 
-function findItemService(
+export function findItemService(
   runtime: StateReader,
   { namespace, name }: ContainmentItem,
 ): { readonly scope: Scope; readonly service: ServiceRecord } | undefined {

@@ -13,8 +13,10 @@ import { getScanState } from '../inventory/credentials.ts';
 import { createHoldings } from '../inventory/holdings.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins } from './items.ts';
+import { gapsListedMax } from './limits.ts';
 import { getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
+import { listUnscannedServices } from './suspension-monitor.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -73,12 +75,14 @@ export async function readStatus(
   page: Page,
 ): Promise<json.ContainmentStatus> {
   // Read the scan first. A scan is stored after its items, so none of those can be missing.
-  const scan = readScan(getStore(runtime), containment.key);
+  const stored = readScan(getStore(runtime), containment.key);
   const summary = formatContainment(runtime, call, containment);
   const items = await listItems(runtime, containment);
   const open = new Set(await filterOpenItems(runtime, call, items));
   const lists = await formatLists(runtime, call, [...open], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
+  const suspended = await listSuspendedServices(runtime, call, containment, items);
+  const scan = await checkScan(runtime, containment, stored);
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
   const accepted = items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
@@ -86,10 +90,10 @@ export async function readStatus(
   const credentials = decodeScannedCredentials(hasScan ? scan : { credentialsJson: '' });
   const hasEvidence = problems.length === 0 || accepted !== undefined;
   return {
-    containment: summary,
+    containment: scan.isFinished ? summary : { ...summary, state: 'ending' },
     is_resolved: scan.isFinished && hasEvidence && Object.values(lists).every(({ total }) => total === 0),
     scan_time: formatTime(scan.scannedMs),
-    suspended_services: await listSuspendedServices(runtime, call, containment, items),
+    suspended_services: suspended,
     ...credentials,
     ...lists,
     closed: {
@@ -115,6 +119,20 @@ export async function readStatus(
         : []),
     ],
   };
+}
+
+/** Returns a stored scan as pending if it does not cover the services, or with a problem if no scan will follow. */
+export async function checkScan(
+  runtime: StateReader,
+  containment: Containment,
+  scan: ContainmentScan,
+): Promise<ContainmentScan> {
+  const names = await listUnscannedServices(runtime, containment);
+  const hasRestarted = scan.isFinished && readScan(getStore(runtime), scan.key).scannedMs !== scan.scannedMs;
+  if (names.length === 0 && !hasRestarted) return scan;
+  if (containment.release === undefined) return { ...scan, scannedMs: 0, isFinished: false };
+  const problem = `Services that the principal placed were moved, deleted or suspended after the release (${names.length}, including ${names.slice(0, gapsListedMax).join(', ')}). Find their reads and credentials in the audit log.`;
+  return { ...scan, problems: [...scan.problems, problem] };
 }
 
 export function decodeScannedCredentials({

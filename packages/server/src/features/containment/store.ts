@@ -16,6 +16,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../request/scope.ts';
+import { placeItemPrefix } from '../../request/service-links.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { containmentLimits } from './limits.ts';
 
@@ -47,9 +48,15 @@ export async function* scanContainments(
   }
 }
 
-export async function listItems(runtime: StateReader, { key }: Containment): Promise<readonly ContainmentItem[]> {
+export async function listItems(
+  runtime: StateReader,
+  { key }: Containment,
+  which: 'listed' | 'places' = 'listed',
+): Promise<readonly ContainmentItem[]> {
   const items: ContainmentItem[] = [];
-  for await (const storageKey of scanKeys(getStore(runtime), itemsPrefix(key))) {
+  const places = itemsPrefix(key) + placeItemPrefix;
+  for await (const storageKey of scanKeys(getStore(runtime), which === 'places' ? places : itemsPrefix(key))) {
+    if (which === 'listed' && storageKey.startsWith(places)) continue;
     const item = readItem(getStore(runtime), key, storageKey.slice(itemsPrefix(key).length));
     if (item !== undefined) items.push(item);
   }

@@ -1,27 +1,35 @@
-import { isBlocked, listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
-import { counterKey, readContainment, readScan } from '@lockstep/auth/token/containment/records';
-import type { Call } from '@lockstep/contract/engine';
+// An approval follows from mounts, groups, owner records and the service. This module therefore compares it with a stored
+// place item, instead of observing those writes. See "Services" in docs/design/containment.md.
+import { listRefusingBlocks, refusesLinks } from '@lockstep/auth/token/containment/blocks';
+import {
+  containmentPrefix,
+  containmentStates,
+  counterKey,
+  readContainment,
+  readItem,
+  readScan,
+} from '@lockstep/auth/token/containment/records';
+import { type Containment, type ContainmentItem, containmentItemCodec } from '@lockstep/auth/token/facts.generated';
 import { rootNamespace } from '@lockstep/contract/ids';
-import { mapYielding } from '@lockstep/contract/work-budget';
-import { readServiceRecord } from '../../apply/services/records.ts';
-import type { LogWriter } from '../../request/runtime-interfaces.ts';
-import { readScope, type Scope } from '../../request/scope.ts';
-import { listServiceLinks } from '../../request/service-links.ts';
-import { getScanState, scanServices } from '../inventory/credentials.ts';
-import { rescanPauseFactor } from './limits.ts';
-import { getStore, toFactRecord } from './store.ts';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { Transaction } from '../../apply/transaction.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import { recordInBatches } from '../../request/batches.ts';
+import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
+import { readScope } from '../../request/scope.ts';
+import { getPlaceId, getPlaceItemId, isCovered, suspendedPlace } from '../../request/service-links.ts';
+import { scanServices } from '../inventory/credentials.ts';
+import { recordsPerBatchMax, rescanPauseFactor, suspensionPauseMsMax } from './limits.ts';
+import { findItemService } from './services.ts';
+import { countRoom, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
 
-/**
- * Repeats a containment's scan when one of its services becomes suspended. A suspension follows from mounts, groups and
- * owner records, so the monitor compares the result instead of observing those writes. A new leader does not know which
- * suspensions were scanned, and repeats their scans once.
- */
+/** Keeps the place items current, and repeats a containment's scan when the approval of one of its services ends. */
 export class SuspensionMonitor {
   readonly #runtime: LogWriter;
-  /** The services that a blocked principal placed. Only a containment or a restore adds one. */
-  #placed: readonly { readonly scope: Scope; readonly name: string }[] = [];
-  #placedRevision = '';
-  #scanned: ReadonlySet<string> = new Set();
+  /** The places that blocked principals chose. `item` applies until one is stored. */
+  readonly #places = new Map<string, { readonly key: string; readonly item: ContainmentItem }>();
+  #checked = { epoch: '', versions: '' };
   /** Monotonic time before which only a change of a containment starts a check. */
   #pausedUntilMs = 0;
 
@@ -29,43 +37,92 @@ export class SuspensionMonitor {
     this.#runtime = runtime;
   }
 
-  /** Must run before each scan, and never during one. */
-  async check(call: Pick<Call, 'now' | 'signal'>): Promise<void> {
+  /** Must run before each scan, and never during one. `term` is the leader's Raft term. */
+  async check(signal: AbortSignal, term: number): Promise<void> {
     const runtime = this.#runtime;
-    const versions = (['ending', 'contained'] as const).map((state) => getStore(runtime).version(counterKey(state)));
-    const revision = [runtime.restoredIndex, ...versions].join();
-    if (revision !== this.#placedRevision) await this.#listPlaced(call);
+    const epoch = [term, runtime.restoredIndex].join();
+    const versions = containmentStates.map((state) => getStore(runtime).version(counterKey(state))).join();
+    if (epoch !== this.#checked.epoch || versions !== this.#checked.versions) await this.#addPlaces(signal, epoch);
     else if (performance.now() < this.#pausedUntilMs) return;
-    this.#placedRevision = revision;
     const startMs = performance.now();
-    const suspensions = await this.#listSuspensions();
-    this.#pausedUntilMs = performance.now() + rescanPauseFactor.max * (performance.now() - startMs);
-    for (const key of new Set(suspensions.filter(({ id }) => !this.#scanned.has(id)).map((one) => one.key))) {
-      const containment = readContainment(getStore(runtime), key);
-      if (containment === undefined || containment.release !== undefined) continue;
-      if (readScan(getStore(runtime), key).scannedMs === 0) continue;
-      const facts = [toFactRecord(runtime, { ...containment, type: 'containmentStarted' })];
-      await runtime.recordFacts({ facts, expects: [] });
-    }
-    this.#scanned = new Set(suspensions.map(({ id }) => id));
-  }
-
-  async #listPlaced(call: Pick<Call, 'now' | 'signal'>): Promise<void> {
-    const runtime = this.#runtime;
-    const placed = [];
-    for await (const { scope, service } of scanServices(runtime, call, readScope(runtime, rootNamespace)))
-      if (isBlocked(getStore(runtime), () => service.placeLinks)) placed.push({ scope, name: service.name });
-    this.#placed = placed;
-  }
-
-  /** Returns an entry for each suspended service and each containment, named by `key`, that suspends it. */
-  async #listSuspensions(): Promise<readonly { readonly key: string; readonly id: string }[]> {
-    const runtime = this.#runtime;
-    const found = await mapYielding(this.#placed, ({ scope, name }) => {
-      const service = readServiceRecord(getScanState(runtime, scope.mounts.service), name);
-      const links = service === undefined ? [] : listServiceLinks(runtime, scope.id, service);
-      return listRefusingBlocks(getStore(runtime), links).map(({ key }) => ({ key, id: [key, scope.id, name].join() }));
+    const changed = await filterYielding(
+      [...this.#places.values()],
+      ({ key, item }) => buildUpdate(runtime, key, item) !== undefined,
+    );
+    const pauseMs = Math.min(suspensionPauseMsMax, rescanPauseFactor.max * (performance.now() - startMs));
+    await recordInBatches(runtime, changed, {
+      countMax: recordsPerBatchMax,
+      build: (part) => {
+        const updates = part.flatMap(({ key, item }) => buildUpdate(runtime, key, item) ?? []);
+        return { facts: updates.flatMap(({ facts }) => facts), expects: updates.flatMap(({ expects }) => expects) };
+      },
     });
-    return found.flat();
+    this.#checked = { epoch, versions };
+    this.#pausedUntilMs = performance.now() + pauseMs;
   }
+
+  async #addPlaces(signal: AbortSignal, epoch: string): Promise<void> {
+    const runtime = this.#runtime;
+    const call = { now: await runtime.confirmRead(performance.now() + requestDeadlineMs), signal };
+    // Only the stored items name the services that have moved or been deleted since another leader's last check.
+    if (epoch !== this.#checked.epoch)
+      for await (const one of scanContainments(runtime))
+        for (const item of await listItems(runtime, one, 'places'))
+          this.#places.set(one.key + item.id, { key: one.key, item });
+    await mapYielding(this.#places, ([id, { key, item }]) => {
+      if (!readItem(getStore(runtime), key, item.id)?.revision) this.#places.delete(id);
+    });
+    for await (const { scope, service } of scanServices(runtime, call, readScope(runtime, rootNamespace))) {
+      const place = { id: getPlaceItemId(scope.id, service), namespace: scope.id, name: service.name };
+      const item = { ...containmentItemCodec.initial, ...place, kind: 'service', revision: getPlaceId(service) };
+      for (const { key } of listRefusingBlocks(getStore(runtime), service.placeLinks))
+        this.#places.set(key + item.id, { key, item });
+    }
+  }
+}
+
+/** Returns the names of the services that were suspended, moved or deleted after the containment's last scan began. */
+export async function listUnscannedServices(
+  runtime: StateReader,
+  containment: Containment,
+): Promise<readonly string[]> {
+  const items = await listItems(runtime, containment, 'places');
+  const ended = await filterYielding(items, (item) => comparePlace(runtime, containment, item).hasEnded);
+  return ended.map(({ name }) => name);
+}
+
+/** Returns the revision that a place item should have now, and whether the approval that it records has ended. */
+function comparePlace(
+  runtime: StateReader,
+  containment: Containment,
+  item: ContainmentItem,
+): { readonly revision: string; readonly hasEnded: boolean } {
+  const wasApproved = item.revision !== '' && item.revision !== suspendedPlace;
+  const found = findItemService(runtime, item);
+  if (found === undefined) return { revision: '', hasEnded: wasApproved };
+  const isPlaced = refusesLinks(containment, found.service.placeLinks);
+  const place =
+    isPlaced && !isCovered(runtime, found.scope.id, found.service) ? suspendedPlace : getPlaceId(found.service);
+  return { revision: isPlaced ? place : '', hasEnded: wasApproved && place !== item.revision };
+}
+
+function buildUpdate(
+  runtime: StateReader,
+  key: string,
+  initial: ContainmentItem,
+): Pick<Transaction, 'facts' | 'expects'> | undefined {
+  const state = getStore(runtime);
+  const [containment, stored] = [readContainment(state, key), readItem(state, key, initial.id)];
+  if (containment === undefined || (stored === undefined && countRoom(runtime, 'items', containment.tenant) === 0))
+    return undefined;
+  const before = stored ?? initial;
+  const { revision, hasEnded } = comparePlace(runtime, containment, before);
+  // A released containment has no more scans, so it keeps the outdated item, which its status reports.
+  const item = hasEnded && containment.release !== undefined ? before : { ...before, revision };
+  if (item.revision === stored?.revision) return undefined;
+  const facts = [toFactRecord(runtime, { type: 'containmentItemsStored', key, items: [item] })];
+  if (hasEnded && (stored !== undefined || readScan(state, key).scannedMs > 0))
+    facts.push(toFactRecord(runtime, { ...containment, type: 'containmentStarted' }));
+  const version = state.version(containmentPrefix + key);
+  return { facts, expects: [{ kind: 'unchanged', mount: clusterMounts.token, key: containmentPrefix + key, version }] };
 }

@@ -11,7 +11,6 @@ import type { ServiceFact } from '../../apply/services/facts.generated.ts';
 import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
-import { buildOwnerRescans } from './rescans.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const path = 'service-owners/:name';
@@ -46,11 +45,10 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
       summary: 'Delete an owner record, which lifts its limits',
       fields: { name },
       needsSudo: true,
-      handle: async (call, fields) => {
+      handle: (call, fields) => {
         const record = readOwnerRecord(call.state, fields.name);
         if (record === undefined) return { reply: {} };
-        const parentFacts = await buildOwnerRescans(runtime, call, record.name, undefined);
-        return { facts: [{ type: 'ownerDeleted', name: record.name }], parentFacts, reply: {} };
+        return { facts: [{ type: 'ownerDeleted', name: record.name }], reply: {} };
       },
     }),
     route.harmless({
@@ -76,11 +74,11 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
   ];
 }
 
-async function writeOwnerRecord(
+function writeOwnerRecord(
   runtime: Pick<StateReader, 'state'>,
   call: Call,
   { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
-): Promise<Decision<ServiceFact>> {
+): Decision<ServiceFact> {
   if ('policies' in body)
     throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
   const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');
@@ -89,6 +87,5 @@ async function writeOwnerRecord(
   const group = findGroupByName(runtime.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
   const record = { name: owner.toLowerCase(), groupId: group.id, placesJson };
-  const parentFacts = await buildOwnerRescans(runtime, call, record.name, record);
-  return { facts: [{ type: 'ownerWritten', ...record }], parentFacts, reply: {} };
+  return { facts: [{ type: 'ownerWritten', ...record }], reply: {} };
 }

@@ -28,7 +28,6 @@ import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requir
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
 import { isSuspended } from '../../request/service-links.ts';
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
-import { buildRescans, buildSuspensionRescans } from './rescans.ts';
 import { requireUneditedEntities } from './service-entity.ts';
 
 /**
@@ -71,10 +70,7 @@ export async function writeService(
   const finding = checkAuthors(runtime, call, record);
   if (finding !== undefined) requests.warnings.push(`${finding.message}; ${finding.next_step}`);
   const reply = buildReply(requests, formatService(runtime, requests.scope, toStoredService(record)));
-  const rescans = hasMoved
-    ? await buildRescans(runtime, call, before)
-    : buildSuspensionRescans(runtime, call, before, record);
-  const parentFacts = [...rescans, ...(await requests.finish())];
+  const parentFacts = await requests.finish();
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
@@ -128,7 +124,7 @@ export async function deleteService(runtime: Runtime, call: Call, name: string):
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
     facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: [...(await buildRescans(runtime, call, service)), ...(await requests.finish())],
+    parentFacts: await requests.finish(),
     events: [buildEvent('delete', name)],
     reply: {},
   };
