@@ -24,7 +24,6 @@ export async function runSteps(steps: readonly Step[], { resultsFolder, jobs, re
     console.log(`== ${step.name}: already passed on this tree`);
     outcomes.set(step.name, latest);
   }
-  const isResumed = outcomes.size > 0;
   const listPending = (): readonly Step[] => steps.filter(({ name }) => !outcomes.has(name));
   const fail = (name: string, excerpt: string): void => void outcomes.set(name, { passed: 0, failed: 1, excerpt });
   for (const [name, reason] of findMissingPrerequisites(listPending())) {
@@ -41,8 +40,10 @@ export async function runSteps(steps: readonly Step[], { resultsFolder, jobs, re
     }
   });
   for (const { name } of listPending()) fail(name, 'not run: interrupted');
-  if (isResumed && readWorkingTree(process.cwd()).hash !== tree)
-    fail('working tree', 'the files changed, so the earlier results no longer apply');
+  const finalTree = readWorkingTree(process.cwd()).hash;
+  const passed = steps.filter((step) => !repeated.includes(step) && outcomes.get(step.name)?.failed === 0);
+  if (passed.some((step) => readResults(resultsFolder, finalTree, step).at(-1)?.failed !== 0))
+    fail('working tree', 'the files changed, so some results do not apply to this tree; repeat the command');
   const code = printTotals(outcomes) ? 0 : 1;
   return signal.aborted ? Number(signal.reason) : code;
 }

@@ -100,6 +100,10 @@ test.each([
   expect(readStatus()).toMatchObject({ tree, hasPassed: false, steps: [{ state: 'not run' }] });
 });
 
+test.each(['echo 2 >source', 'echo 2 >source; echo 1 >source'])('fails a tier if a step runs `%s`', (command) => {
+  expect(createCheckout({}, { command }).run('full')).toMatchObject(ended(1, 'working tree: the files changed'));
+});
+
 test('imports the results of a copy without a repository, and nothing from an invalid file', () => {
   const [source, target] = [createCheckout({}), createCheckout({})];
   source.sh('rm -rf .git');
