@@ -49,3 +49,10 @@ export function defineRoutes<Fact>(spec: Omit<EngineSpec<Fact>, 'apply'>): Engin
   };
   return defineEngine({ ...spec, apply });
 }
+
+/** The `facts` of routes that record none. */
+export const noFacts: EngineSpec<never>['facts'] = { encode: refuseFact, decode: refuseFact };
+
+function refuseFact(): never {
+  throw new Error(`${assertionPrefix}these routes record no facts`);
+}

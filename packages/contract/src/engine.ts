@@ -138,7 +138,7 @@ export interface Decision<Fact> {
    * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
    */
   readonly completionFacts?: readonly Fact[];
-  /** Facts of a parent mount that are recorded with `facts`, which must not be empty. See `Call.delegation`. */
+  /** Facts of other mounts that are recorded with `facts`. See `Call.delegation`. */
   readonly parentFacts?: readonly ParentFact[];
   /** The version of a stored secret that the reply holds. The access inventory records it. */
   readonly revision?: SecretRevision;
@@ -732,7 +732,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
         return encode(call, decision);
       },
     })),
-    decodeFact: (bytes) => spec.facts.decode(bytes),
+    decodeFact: spec.facts.decode,
     repeatsLostFact: (bytes, state) => spec.repeatsLostFact?.(spec.facts.decode(bytes), state) ?? false,
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),

@@ -293,6 +293,6 @@ export function createTokenEngine(runtime: TokenEngineRuntime): Engine {
 
 /** The token engine's `apply` function on its own, for callers that do not have a `TokenEngineRuntime`. */
 export const tokenFactApplier: Pick<Engine, 'apply' | 'decodeFact'> = {
-  decodeFact: (fact) => tokenFacts.decode(fact),
+  decodeFact: tokenFacts.decode,
   apply: (state, fact, at) => applyTokenFact(state, tokenFacts.decode(fact), at),
 };

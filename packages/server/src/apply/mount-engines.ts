@@ -33,7 +33,7 @@ export const mountableEngines: readonly Engine[] = [
 const systemEngine = createSystemEngine(registeredEngines);
 
 /** Engines that apply the facts of the built-in mounts, keyed by their IDs in the root namespace. */
-const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId, FactApplier>([
+export const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId, FactApplier>([
   [rootNamespaceMounts.token, tokenFactApplier],
   [rootNamespaceMounts.policy, policyEngine],
   [rootNamespaceMounts.lease, leaseEngine],

@@ -43,7 +43,7 @@ interface FeatureMembers<Node> {
 export interface RouteSet extends Pick<FixedPathEngineMount, 'engine' | 'isNamespaced'> {
   /** Defaults to `sys/`. */
   readonly path?: string;
-  /** The mount of `call.state` and of the handlers' facts. Omit it if they record nothing. */
+  /** The mount of `call.state` and of the handlers' facts. Omit it if their codec is `noFacts`. */
   readonly mount?: Exclude<RecordRules['mount'], 'internal'>;
 }
 

@@ -1,6 +1,8 @@
-import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
+import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
+import { policyEngine } from '@lockstep/policy/engine';
 import { expect, expectTypeOf, test } from 'vitest';
-import type { Feature } from '../features/feature.ts';
+import { serviceEngine } from '../apply/services/engine.ts';
+import type { Feature, RouteSet } from '../features/feature.ts';
 import { requireRecordRules } from './open-features.ts';
 
 const rules = {
@@ -10,6 +12,7 @@ const rules = {
   afterNamespaceDeletion: 'deleted',
 } as const;
 type Rules = typeof rules;
+const readOnly = defineRoutes({ kind: 'reports', description: 'reports', facts: noFacts, routes: [] });
 
 test('a feature does not compile without all three answers', () => {
   expectTypeOf<{ records: [Rules] }>().toExtend<Feature>();
@@ -24,8 +27,15 @@ test('a feature cannot claim that a shared mount is deleted with a namespace', (
 });
 
 test('refuses routes on a mount without record rules', () => {
-  const check = (mount: 'token' | 'service') =>
-    requireRecordRules({ records: [rules] }, [{ mount, engine: toolsEngine }]);
+  const check = (mount: 'token' | 'service') => requireRecordRules({ records: [rules] }, [{ mount, engine: readOnly }]);
   expect(check('service')).toHaveLength(1);
   expect(() => check('token')).toThrow('needs record rules for the mount "token"');
+});
+
+test("refuses routes whose facts the mount's engine does not apply", () => {
+  const check = (set: RouteSet) => () => requireRecordRules({ records: [rules] }, [set]);
+  expect(check({ mount: 'service', engine: serviceEngine })).not.toThrow();
+  expect(check({ engine: readOnly })).not.toThrow();
+  expect(check({ mount: 'service', engine: policyEngine })).toThrow('needs the mount whose engine applies its facts');
+  expect(check({ engine: serviceEngine })).toThrow('needs the mount whose engine applies its facts');
 });

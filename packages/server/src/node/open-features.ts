@@ -13,7 +13,8 @@ import { forwardRequest } from '../features/migration/forward-request.ts';
 import { getBuiltInMountId } from '../request/record-rules.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
 import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engine';
-import { mountableEngines } from '../apply/mount-engines.ts';
+import { builtInEngines, mountableEngines } from '../apply/mount-engines.ts';
+import { noFacts } from '@lockstep/contract/built-in-route';
 import { policyEngine } from '@lockstep/policy/engine';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
@@ -118,9 +119,14 @@ export class NodeFeatures {
   }
 }
 
-/** Returns `sets`, unless one of them records facts in a mount for which the feature has no rules. */
+/** Returns `sets`, unless one of them records facts without rules, or in a mount that would decode them as other facts. */
 export function requireRecordRules({ records }: AnyFeature, sets: readonly RouteSet[]): readonly RouteSet[] {
-  const uncovered = sets.find(({ mount }) => mount !== undefined && !records.some((rules) => rules.mount === mount));
-  if (uncovered === undefined) return sets;
-  throw new Error(`${assertionPrefix}"${uncovered.engine.kind}" needs record rules for the mount "${uncovered.mount}"`);
+  for (const { mount, engine } of sets) {
+    if (mount !== undefined && !records.some((rules) => rules.mount === mount))
+      throw new Error(`${assertionPrefix}"${engine.kind}" needs record rules for the mount "${mount}"`);
+    const applier = mount && builtInEngines.get(getBuiltInMountId(mount));
+    if (engine.decodeFact !== noFacts.decode && engine.decodeFact !== applier?.decodeFact)
+      throw new Error(`${assertionPrefix}"${engine.kind}" needs the mount whose engine applies its facts, or noFacts`);
+  }
+  return sets;
 }

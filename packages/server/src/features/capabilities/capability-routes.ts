@@ -12,7 +12,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
-import { allowInNamespaces, defineRoutes } from '@lockstep/contract/built-in-route';
+import { allowInNamespaces, defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
@@ -40,7 +40,7 @@ export function capabilityRoutes(runtime: Authorizer): Engine {
       rejectVaultFields('specs/openapi', 'context', notImplemented),
       rejectVaultFields('capabilities(-self|-accessor)?', 'namespace', 'use the X-Vault-Namespace header'),
     ],
-    facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
+    facts: noFacts,
     standby: { ordinaryWrites: ['*'] },
     routes: [
       ...allowInNamespaces([
@@ -129,10 +129,6 @@ function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
       handle: (call, fields) => ({ reply: { data: explainDenial(runtime, fields.id, call) } }),
     }),
   ];
-}
-
-function neverRecorded(): never {
-  throw new Error('the capability routes record no facts');
 }
 
 function requireCallerToken(runtime: TokenVerifier, call: Call): Token {

@@ -35,7 +35,7 @@ import { reportPrincipal } from './principal-report.ts';
 import { type ReportDependencies, runReport } from './run-report.ts';
 import { reportTightened } from './tighten-report.ts';
 import { reportUnused } from './unused-report.ts';
-import { defineRoutes } from '@lockstep/contract/built-in-route';
+import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 
 /** Returns the read-only routes under `sys/access`. `contract/access-reports.ts` declares their responses. */
 export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {
@@ -48,14 +48,10 @@ export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMe
   return defineRoutes<never>({
     kind: 'access',
     description: 'access reports',
-    facts: { encode: neverRecorded, decode: neverRecorded },
+    facts: noFacts,
     standby: { ordinaryWrites: ['*'] },
     routes: reports.map((createRoute) => createRoute(dependencies)),
   });
-}
-
-function neverRecorded(): never {
-  throw new Error('the access reports record no facts');
 }
 
 /** The field names of a request, as the CLI and the console know them. */
