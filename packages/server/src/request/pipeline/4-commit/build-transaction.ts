@@ -36,17 +36,19 @@ export function buildTransaction(
   ];
   const { factVersion } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
+  const { parentFacts = [] } = decision;
   const eventRecords = buildEventFacts(admitted.mount.view, decision.events, factVersion);
+  const hasFacts = facts.length + parentFacts.length > 0;
   return encodeTransaction({
     expects,
     restoredIndex: admitted.restoredIndex,
     decidedMs: admitted.call.now,
-    facts: [...facts, ...eventRecords, ...(decision.parentFacts ?? []), ...hostChanges.facts],
+    facts: [...facts, ...eventRecords, ...parentFacts, ...hostChanges.facts],
     // Skip the idempotency record in two cases:
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
     // - The request was rejected. Replaying its empty reply would report success.
     idempotency:
-      idempotency === undefined || hostChanges.isRefused || (!hostChanges.hasGrants && facts.length === 0)
+      idempotency === undefined || hostChanges.isRefused || (!hostChanges.hasGrants && !hasFacts)
         ? undefined
         : buildIdempotencyWrite(idempotency, { admitted, decision }),
   });

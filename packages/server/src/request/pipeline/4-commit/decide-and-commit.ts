@@ -63,7 +63,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
   // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
   if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
   if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
-  const { refusal, revision } = decision;
+  const { refusal, revision, facts = [], parentFacts = [] } = decision;
   // Public routes don't count against a token's use limit.
   const use = runtime.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
@@ -77,7 +77,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     isRefused: refusal !== undefined,
   };
   const outcome =
-    (decision.facts ?? []).length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
+    facts.length + parentFacts.length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
       ? completeWithoutWrite(runtime, admitted, decision, expects)
       : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
   trace?.endStep('record');
