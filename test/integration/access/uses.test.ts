@@ -365,4 +365,6 @@ test('records a use again after a restore', async () => {
   expect(await read()).toEqual([1]);
   await old.restore(snapshot);
   expect(await read()).toEqual([1, 'rollback']);
+  for (const request of [{ path: 'sys/access/unused' }, { path: 'sys/access/tighten', data: { policy: 'reader' } }])
+    expect(await old.ask({ operation: 'read', ...request })).toHaveProperty('data.evidence.is_complete', false);
 });

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomUUID, X509Certificate } from 'node:crypto';
 import { type EngineHarness, harnessCaller } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { parentCertificatesMax } from '../limits.ts';
@@ -137,4 +137,19 @@ test("an import from Vault's storage trusts only the roots of the mount's own CA
   await write(mount, `import/issuers/${randomUUID()}`, { certificate: hostile.root });
   await write(mount, 'keys/import', { pem_bundle: hostile.key });
   expect(await readRoots(mount)).toEqual([offline.root]);
+});
+
+test('an imported CA inherits its root despite a manual chain, and a cross certificate adds no other', async () => {
+  const space = new TestNamespace();
+  const { csr, private_key } = await write(space.mount('vault'), 'intermediate/generate/exported', subject);
+  const [mount, id] = [space.mount('pki'), randomUUID()];
+  const certificate = new X509Certificate(await offline.sign(csr)).toString();
+  await write(mount, `import/keys/${randomUUID()}`, { pem_bundle: String(private_key) });
+  await write(mount, `import/issuers/${id}`, { certificate, manual_chain: id });
+  for (const { root } of [offline, hostile])
+    await write(mount, `import/issuers/${randomUUID()}`, { certificate: root });
+  expect(await readRoots(mount)).toEqual([offline.root]);
+  space.caller = withoutSudo;
+  await write(mount, 'intermediate/set-signed', { certificate: await hostile.sign(csr) });
+  expect([await readRoots(mount), await readOrigins(mount)]).toEqual([[offline.root], ['inherited']]);
 });
