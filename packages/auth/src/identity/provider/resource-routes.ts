@@ -19,7 +19,7 @@ export function createNameField(kind: ResourceKind): FieldSpec<string> {
   );
 }
 
-/** Throws unless the upgrade is finished, and the resource exists or the namespace has room for it. */
+/** Throws unless the resource exists or the namespace has room for it. */
 export function requireStorable(call: Call, kind: ResourceKind, name: string): void {
   if (call.state.get(resourceStorageKey(kind, name)) !== undefined) return;
   if (readIndex(call.state, resourceIndexKey(kind)).length >= resourcesPerKindMax)

@@ -142,7 +142,6 @@ function parseSelector(fields: { readonly principal: string }): Secret {
   return Secret.fromText(fields.principal.trim());
 }
 
-/** Works before an upgrade is finished too, because the restore of an older snapshot keeps the blocks. */
 async function listContainments(runtime: Runtime, call: Call, page: PageRequest): Promise<ContainmentList> {
   const byId = new Map<string, Containment>();
   for await (const one of scanContainments(runtime, call.namespace.id, page.after))

@@ -115,7 +115,6 @@ export class UseRecorder {
     this.#restoredIndex = restoredIndex;
   }
 
-  /** Returns undefined until the upgrade is finished. Only a restore lowers the fact version again. */
   #findCaller({ token, capability }: ObservedUse): RecentCaller | undefined {
     const { id, accessor, createdMs } = token;
     const cached = this.#byToken.get(id);
