@@ -396,6 +396,23 @@ describe('visibility', () => {
   });
 });
 
+test('the uses of a KV mount follow its upgrade to version 2', async () => {
+  const api = await root.createChild('upgraded');
+  await api.write('sys/mounts/old', { type: 'kv' });
+  for (const name of ['key', 'data/idle', 'idle']) await api.write(`old/${name}`, { key: 'value' });
+  await api.writePolicy('old', rule('old/*', 'read'));
+  const app = (await api.addWorkload('app', 'old')).api;
+  for (const name of ['key', 'data/idle']) await app.read(`old/${name}`);
+  await api.write('sys/mounts/old/tune', { options: { version: '2' } });
+  const { unused } = await api.read<UnusedReport>('sys/access/unused?kind=secret');
+  expect.soft(unused.secret.items.map(({ path }) => path)).toEqual(['old/data/idle']);
+  const impact = await api.reportImpact({ operation: 'delete', path: 'old/metadata/key' });
+  expect.soft(impact.impacted.items).toMatchObject([{ path: 'old/data/key' }]);
+  // The root token has written both secrets.
+  const countUses = async (name: string): Promise<number> => (await api.reportPath(`old/data/${name}`)).did.total;
+  expect([await countUses('key'), await countUses('idle')]).toEqual([2, 1]);
+});
+
 test('a young record does not show that an imported secret is unused', async () => {
   const api = await root.createChild('imported');
   const time = '2020-01-01T00:00:00Z';

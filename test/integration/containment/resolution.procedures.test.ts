@@ -1,6 +1,9 @@
 // Changes that must not resolve a containment while something remains.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
@@ -62,6 +65,56 @@ test('a disabled mount makes the evidence of its users incomplete, also after th
     for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
   expect((await root.contain('late')).evidence.problems).toEqual([expect.stringMatching(/deleted since(?!.*stripe)/)]);
   expect((await root.contain('bystander')).is_resolved).toBe(true);
+});
+
+test('lists for review what a source Vault issued, also if the mount has a local copy', async () => {
+  const source = createServer((_request, response) => response.end('{"sealed":false,"data":{}}'));
+  await once(source.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => source.close().closeAllConnections());
+  const address = `http://127.0.0.1:${(source.address() as AddressInfo).port}`;
+  await root.ask('sys/mounts/copied', { type: 'database' });
+  await root.ask('sys/forwarding', { address, token: 'hvs.forwarding' });
+  await root.ask('sys/forwarding/mounts/copied', { revert: true });
+  await (await root.enroll('forwarded')).ask('copied/creds/app');
+  expect(await root.contain('forwarded')).toMatchObject({
+    is_resolved: false,
+    review: { items: [{ path: 'copied/creds/app' }] },
+  });
+});
+
+test('lists for review each request that returns the role ID of another login', async () => {
+  const id = await (await root.enroll('victim')).lookUp('entity_id');
+  const alias = await root.ask(`identity/entity/id/${id}`, undefined, 'data.aliases.0.id');
+  const thief = await root.enroll('browser');
+  const reads = [`entity/id/${id}`, 'entity/name/victim', `entity-alias/id/${alias}`, `alias/id/${alias}`];
+  const lists = ['entity/id', 'entity-alias/id', 'alias/id'];
+  for (const path of [...reads, ...lists.map((list) => `${list}?list=true`)])
+    expect((await thief.send(`identity/${path}`)).text).toContain('victim-id');
+  expect((await thief.send('identity/lookup/entity', { id })).text).toContain('victim-id');
+  await thief.ask('identity/entity/name?list=true');
+  expect(listPaths((await root.contain('browser')).review).toSorted()).toEqual(
+    [...reads, ...lists, 'lookup/entity'].map((path) => `identity/${path}`).toSorted(),
+  );
+});
+
+test('lists for review a TOTP code, and a response that another client wrapped', async () => {
+  await root.ask('sys/mounts/totp', { type: 'totp' });
+  await root.ask('totp/keys/bank', { generate: true, issuer: 'bank', account_name: 'a', exported: false });
+  const thief = await root.enroll('recipient');
+  await thief.ask('totp/code/bank');
+  const sender = root.with({ headers: { 'X-Vault-Wrap-TTL': '1m' } });
+  const paths = ['sys/wrapping/rewrap', 'sys/wrapping/unwrap'];
+  for (const path of paths)
+    await thief.ask(path, { token: await sender.ask('sys/wrapping/wrap', { key: 'stolen' }, 'wrap_info.token') });
+  expect(listPaths((await root.contain('recipient')).review)).toEqual([...paths, 'totp/code/bank']);
+});
+
+test('a list of a deleted mount makes the evidence incomplete, because its route is unknown', async () => {
+  await root.ask('sys/mounts/listed', { type: 'kv' });
+  await root.ask('listed/keys/a', { key: 'value' });
+  await (await root.enroll('lister')).ask('listed/keys?list=true');
+  await root.ask('sys/mounts/listed', 'DELETE');
+  expect((await root.contain('lister')).evidence.problems).toEqual([expect.stringContaining('deleted since')]);
 });
 
 test('a change of a role neither hides nor shortens its earlier credentials', async () => {
