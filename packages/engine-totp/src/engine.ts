@@ -66,7 +66,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       fields: name,
       handle: (_call, request) => ({ facts: [{ type: 'keyDeleted', name: request.name }], reply: {} }),
     }),
-    route.harmless({
+    route.reviewed({
       operation: 'read',
       path: 'code/:name',
       uses: { name: { kind: 'key', folder: 'keys/' } },

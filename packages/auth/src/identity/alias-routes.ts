@@ -175,6 +175,8 @@ function buildAliasForm(owner: 'entity' | 'group'): FormHints {
 }
 
 function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints): readonly Route<IdentityFact>[] {
+  // The alias of an AppRole login is its role ID, which can be a credential. An entity includes its aliases.
+  const readRoute = isOfGroup ? route.harmless : route.reviewed;
   const findAlias = (call: Call, id: string): Alias | undefined => {
     const alias = readAlias(call.state, id);
     return alias?.isGroupAlias === isOfGroup ? alias : undefined;
@@ -191,7 +193,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
         handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),
-    route.harmless({
+    readRoute({
       operation: 'read',
       path: `${basePath}/id/:id`,
       summary: 'Read an alias',
@@ -209,7 +211,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
       fields: { id: fields.id },
       handle: (call, input) => deleteAlias(call, findAlias(call, input.id)),
     }),
-    route.harmless({
+    readRoute({
       operation: 'list',
       path: `${basePath}/id`,
       summary: 'List aliases',

@@ -91,7 +91,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     ...roleRoutes,
     ...tokenRoutes,
     ...oidcProviderRoutes,
-    route.harmless({
+    route.reviewed({
       operation: 'write',
       path: 'lookup/entity',
       restrictedBy: ['entity/id/:id', 'entity/name/:name'],

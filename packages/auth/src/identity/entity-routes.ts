@@ -87,9 +87,10 @@ async function findEntitiesWithPolicies(
 }
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
-  route.harmless({
+  route({
     operation: 'list',
     path: `entity/${by}`,
+    exposes: by === 'id' ? 'review' : 'nothing',
     summary: `List entities by ${by}`,
     fields: listPageFields,
     handle: async (call, page) => {
@@ -130,14 +131,14 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     form: { hidden: true },
     handle: writeEntity,
   }),
-  route.harmless({
+  route.reviewed({
     operation: 'read',
     path: 'entity/name/:name',
     summary: 'Read an entity by name',
     fields: { name },
     handle: (call, fields) => replyWithEntity(call, findEntityByName(call.state, fields.name)),
   }),
-  route.harmless({
+  route.reviewed({
     operation: 'read',
     path: 'entity/id/:id',
     summary: 'Read an entity by ID',

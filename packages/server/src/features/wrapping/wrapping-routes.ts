@@ -35,7 +35,7 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
         fields: { values: withExactNumbers(bodyField({ description: 'Values to wrap' })) },
         handle: (_call, fields) => ({ reply: { data: fields.values }, isSecret: true }),
       }),
-      route.harmless({
+      route.reviewed({
         operation: 'write',
         path: 'wrapping/unwrap',
         findSubject: () => ({ kind: 'wrapping-token' }),
@@ -43,7 +43,7 @@ export function wrappingRoutes(runtime: TokenVerifier): Engine {
         fields: { token },
         handle: (call, fields) => unwrap(requireWrapping(runtime, call, fields.token)),
       }),
-      route.harmless({
+      route.reviewed({
         operation: 'write',
         path: 'wrapping/rewrap',
         summary: 'Replace a wrapping token with a new one of the same TTL',
