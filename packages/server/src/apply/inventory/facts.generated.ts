@@ -70,7 +70,7 @@ export interface StoredUse {
   /** The path that the ACL checked, in the same form. Empty if it is `path`, apart from the final slash of a list. */
   readonly spelling: string;
   readonly capability: string;
-  /** The type of an event, or the accessor of a login's credential. */
+  /** An event's type, the accessor of a login's credential, or a request's `forwarded` or `kv-v1`. */
   readonly detail: string;
   readonly usedSudo: boolean;
   readonly isMissing: boolean;

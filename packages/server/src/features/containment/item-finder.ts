@@ -241,20 +241,16 @@ class ItemFinder {
 
   async #addUse(use: FoundUse, isCertain: boolean): Promise<void> {
     const { runtime, tally } = this.#search;
-    const { scope, isMerged, lastMs: lastUsedMs } = use;
+    const { scope, isMerged, isForwarded, lastMs: lastUsedMs } = use;
     const mount = findItemMount(runtime, use.mount ?? (use.path.startsWith('identity/') ? scope.mounts.identity : ''));
-    const recorded = use.path.slice(mount?.path.length ?? 0);
-    const predatesKvUpgrade =
-      mount?.engine.kind === 'kv' && use.revision !== undefined && !recorded.startsWith('data/');
-    const path = predatesKvUpgrade ? `data/${recorded}` : recorded;
-    // The source Vault served a path without a mount, even if a mount has that path now.
-    const wasForwarded = mount === undefined && !runtime.features.mounts.some((one) => `${path}/`.startsWith(one.path));
-    const routes = listUsedRoutes(runtime, { ...use, path: (mount?.path ?? '') + path });
+    const path = use.path.slice(mount?.path.length ?? 0);
+    const routes = listUsedRoutes(runtime, use);
     this.#hasDerived ||= routes.some(({ route }) => route.issues !== undefined);
     this.#services.addUse(use);
     if (routes.some(({ route }) => route.issues === 'certificate')) this.#issuingNamespaces.add(scope.id);
     if (isMerged) await this.#addFolder(use);
-    const exposed = routes.map((one) => (wasForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
+    // The scan revokes nothing at a source Vault, so no local declaration applies to a forwarded request.
+    const exposed = routes.map((one) => (isForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
     if (exposed === undefined) return;
     if (exposed !== 'review' && mount !== undefined)
       return this.#addExposure({ ...exposed, scope, mount, path }, { isCertain, lastUsedMs }, use);

@@ -87,7 +87,8 @@ export async function forwardRequest(
   if (destination.as === 'caller' && token !== undefined && provesTokenValid(request, reply))
     forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
-  if (use !== undefined && (status < 300 || status === 404)) runtime.uses.record({ ...use, isMissing: status === 404 });
+  if (use !== undefined && (status < 300 || status === 404))
+    runtime.uses.record({ ...use, detail: 'forwarded', isMissing: status === 404 });
   // Only the source Vault knows the caller behind one of its tokens.
   if (destination.as === 'caller' && provesTokenValid(request, reply))
     runtime.uses.recordGap(rootScope, 'forwarded', now);

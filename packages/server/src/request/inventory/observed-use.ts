@@ -2,7 +2,7 @@ import type { IssuedToken } from '@lockstep/auth/token/facts.generated';
 import type { Capability } from '@lockstep/contract/engine';
 import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { findMountRecordByPath } from '@lockstep/engine-system/mount-table';
+import { findMountRecordByPath, getEngineKind } from '@lockstep/engine-system/mount-table';
 import type { StoredUse } from '../../apply/inventory/facts.generated.ts';
 import { mergeUse } from '../../apply/inventory/records.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
@@ -20,7 +20,7 @@ export interface ObservedUse {
   /** The cluster time. */
   readonly nowMs: number;
   readonly address: string;
-  /** The type of an event, or the accessor of a login's credential. */
+  /** The type of an event, the accessor of a login's credential, or `forwarded` if a source Vault served the request. */
   readonly detail?: string | undefined;
   readonly usedSudo?: boolean;
   readonly isMissing?: boolean;
@@ -51,7 +51,7 @@ export function toStoredUse(runtime: MountRouter, observed: ObservedUse): Stored
     path: path.slice(start),
     spelling: target.path === path || target.path === `${path}/` ? '' : copyText(target.path.slice(start)),
     capability,
-    detail: observed.detail ?? '',
+    detail: observed.detail ?? (mount !== undefined && getEngineKind(mount) === 'kv-v1' ? 'kv-v1' : ''),
     usedSudo: observed.usedSudo === true,
     isMissing: observed.isMissing === true,
     isMerged: observed.isMerged === true,

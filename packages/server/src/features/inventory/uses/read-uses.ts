@@ -6,7 +6,7 @@ import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
-import { findMountRecordByPath, readMountTable } from '@lockstep/engine-system/mount-table';
+import { findMountRecordByPath, getEngineKind, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { correctEnd } from '../../../apply/inventory/coverage.ts';
 import type { StoredUse, UseCaller } from '../../../apply/inventory/facts.generated.ts';
@@ -43,6 +43,8 @@ export interface Use {
   readonly isMissing: boolean;
   /** True if `path` is a folder, and stands for any path below it. A merged login stands for any of its role's credentials. */
   readonly isMerged: boolean;
+  /** True if a source Vault served the request. */
+  readonly isForwarded: boolean;
   /** The type of a delivered event, or empty. */
   readonly eventType: string;
   /** The accessor of a login's secret ID, or empty. */
@@ -62,13 +64,15 @@ export async function* iterateUsesOfPath(runtime: Runtime, scope: Scope, path: s
   const bare = path.replace(/\/$/, '');
   for (const mount of listStoredMounts(runtime, scope, bare)) {
     const relative = bare.slice(mount.path.length);
-    const folders = [...relative.matchAll(/\//g)].map(({ index }) => relative.slice(0, index + 1));
-    for (const stored of new Set([relative, ...folders, '']))
+    // The second path is the one from before the upgrade of a KV mount.
+    const paths = [relative, relative.replace(/^(?:meta)?data\//, '')];
+    const folders = paths.flatMap((one) => [...one.matchAll(/\//g)].map(({ index }) => one.slice(0, index + 1)));
+    for (const stored of new Set([...paths, ...folders, '']))
       for await (const use of iterateUses(
         runtime,
         pathUsesPrefix({ namespace: scope.id, mount: mount.id, path: stored }),
       ))
-        if (stored === relative || use.isMerged) yield use;
+        if (use.isMerged ? `${bare}/`.startsWith(use.path) : use.path === bare) yield use;
   }
 }
 
@@ -103,9 +107,7 @@ export async function* iterateDetachedUses(runtime: Runtime, { id }: Pick<UseCal
 /** Returns the use at a key if its mount or namespace is gone, and if it may have returned a secret or a credential. */
 export function readDetachedUse(runtime: Runtime, key: string): StoredUse | undefined {
   const stored = readUse(runtime, key) === undefined ? readStoredUse(getUsesState(runtime), key) : undefined;
-  return stored?.isMissing === false && ['read', 'create', 'update', 'patch'].includes(stored.capability)
-    ? stored
-    : undefined;
+  return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
 /** Yields the callers whose tokens belong to a namespace. Their uses may also be in its descendants. */
@@ -137,22 +139,26 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
   const scope = stored && findScope(runtime, NamespaceId(stored.namespace));
   if (stored === undefined || caller === undefined || scope === undefined) return undefined;
   const { mount, detail, usedSudo, isMissing, isMerged, address, revision } = stored;
-  const mountPath = mount === '' ? '' : readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(mount)?.path;
-  if (mountPath === undefined) return undefined;
+  const record = mount === '' ? undefined : readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(mount);
+  if (mount !== '' && record === undefined) return undefined;
   const capability = decodeCapability(stored);
+  const isList = capability === 'list' || capability === 'scan';
+  let prefix = record?.path ?? '';
+  // The upgrade of a KV mount moves its secrets to other API paths.
+  if (detail === 'kv-v1' && record && getEngineKind(record) === 'kv') prefix += isList ? 'metadata/' : 'data/';
   const toApiPath = (relative: string): string =>
-    isMerged ? mountPath + relative : (mountPath + relative).replace(/\/$/, '');
-  const isList = !isMerged && (capability === 'list' || capability === 'scan');
+    isMerged ? prefix + relative : (prefix + relative).replace(/\/$/, '');
   return {
     caller,
     scope,
     mount: mount === '' ? undefined : MountId(mount),
     path: toApiPath(stored.path),
-    aclPath: toApiPath(stored.spelling || stored.path) + (isList ? '/' : ''),
+    aclPath: toApiPath(stored.spelling || stored.path) + (isList && !isMerged ? '/' : ''),
     capability,
     usedSudo,
     isMissing,
     isMerged,
+    isForwarded: detail === 'forwarded',
     eventType: capability === 'subscribe' ? detail : '',
     credentialAccessor: capability === 'login' ? detail : '',
     lastMs: correctEnd(stored.lastMs, { byMs: state.rewoundMs(key), toMs: getRewoundToMs(runtime) }),
