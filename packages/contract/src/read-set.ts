@@ -77,8 +77,10 @@ export class ReadSet {
   }
 }
 
-function isPlainRead({ facts = [], login, lease, effect, builtIn, isUntracked }: BuiltInDecision<unknown>): boolean {
-  return facts.length === 0 && (login ?? lease ?? effect ?? builtIn) === undefined && isUntracked !== true;
+function isPlainRead(decision: BuiltInDecision<unknown>): boolean {
+  const { facts = [], parentFacts = [], login, lease, effect, builtIn, isUntracked } = decision;
+  const hasFacts = facts.length + parentFacts.length > 0;
+  return !hasFacts && (login ?? lease ?? effect ?? builtIn) === undefined && isUntracked !== true;
 }
 
 /**

@@ -74,6 +74,7 @@ export async function runEffectSteps(
     const facts = [
       ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
       ...buildEventFacts(context.call.mount, decision.events, factVersion),
+      ...(decision.parentFacts ?? []),
     ];
     const expects = context.reads.takeForDecision(mount, decision);
     if (decision.cancelsLease === true) {
