@@ -1,4 +1,5 @@
-import { readTokenLinks, readTokenRecordByValue } from '@lockstep/auth/token/lookup';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { readTokenRecordByValue } from '@lockstep/auth/token/lookup';
 import { assert } from '@lockstep/contract/errors';
 import { MountId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
@@ -20,7 +21,7 @@ export async function createStuckAccount(
   const mount = MountId(readMountTable(runtime.state(clusterMounts.system)).byPath.get(path)?.id ?? '');
   const stored = readTokenRecordByValue(runtime.state(clusterMounts.token), Secret.fromText(token));
   assert(stored !== undefined, 'the token exists');
-  const links = readTokenLinks(runtime.state(clusterMounts.token), stored);
+  const links = getTokenLinks(stored);
   const build = (length: number): readonly FactRecord[] => {
     const account = { ...acmeAccountCodec.initial, status: 'valid', binding: 'key', links, jwk: 'a'.repeat(length) };
     return [{ mount, factVersion, fact: pkiFacts.encode({ type: 'acmeAccountChanged', id: 'large', account }) }];

@@ -14,7 +14,7 @@ import type { IssuedToken } from './facts.generated.ts';
 
 type LinkedToken = Pick<IssuedToken, 'links' | 'namespace' | 'entityId' | 'accessor' | 'id'>;
 
-/** Returns a token's links. The last one is its own. A token that stores none derives from its entity and itself. */
+/** Returns a token's links. The last one is its own. One that stores none, such as a root token, has no parent. */
 export function getTokenLinks(token: LinkedToken): readonly Link[] {
   if (token.links.length > 0) return token.links;
   const own = createLink(deriveTokenPrincipal(token), 0);

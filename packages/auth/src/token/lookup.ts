@@ -9,8 +9,6 @@ import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
 import { decodeTokenRecord, shiftTokenBack, type TokenRecord } from './token-record.ts';
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
-import { appendLinks } from '@lockstep/contract/provenance';
-import type { Link } from '@lockstep/contract/provenance.generated';
 import { getTokenLinks } from './links.ts';
 import { isBlocked } from './containment/blocks.ts';
 
@@ -90,7 +88,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
 function validateRecord(state: TokenState, token: Token, nowMs: number): TokenLookupResult {
   const reason = getInvalidReason(state, token, nowMs);
   if (reason !== undefined) return { kind: 'refused', reason };
-  if (isBlocked(state, () => readTokenLinks(state, token))) return { kind: 'refused', reason: 'blocked' };
+  if (isBlocked(state, () => getTokenLinks(token))) return { kind: 'refused', reason: 'blocked' };
   let child = token;
   for (let generation = 0; child.parentId !== ''; generation++) {
     const parent = readRecord(state, child.parentId);
@@ -114,12 +112,6 @@ export function getTokenLineage(state: TokenState, token: Token): readonly Token
     child = parent;
   }
   return lineage;
-}
-
-/** Returns a token's links. A token that stores none, such as the first root token, derives from its ancestors. */
-export function readTokenLinks(state: TokenState, token: Token): readonly Link[] {
-  if (token.links.length > 0) return token.links;
-  return getTokenLineage(state, token).map(getTokenLinks).reduceRight(appendLinks);
 }
 
 /**

@@ -62,9 +62,6 @@ export function toCredentialList({ counts, items }: Holdings): CredentialList {
 }
 
 /** Reports whether nothing says who obtained a credential, as for an imported one. */
-export function isUnlinked(credential: Credential): boolean {
-  if (credential.kind !== 'token')
-    return credential.links.every(({ timeMs }) => timeMs === 0) && credential.links.length <= 1;
-  const { links, parentId, path } = credential.token;
-  return links.length === 0 && parentId === '' && path.startsWith('auth/token/create');
+export function isUnlinked({ kind, links }: Credential): boolean {
+  return kind !== 'token' && links.length <= 1 && links.every(({ timeMs }) => timeMs === 0);
 }

@@ -1,7 +1,7 @@
 // Reads the tokens, leases and stored credentials of a namespace as one type. There is no index by link, so each search is a scan.
 import { accessorPrefix } from '@lockstep/auth/token/keys';
-import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
-import { readTokenLinks, readTokenRecord, readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import { deriveLoginPrincipal, getTokenLinks } from '@lockstep/auth/token/links';
+import { readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
 import type { StoredCredential } from '@lockstep/contract/credential-store';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -48,7 +48,6 @@ export async function* scanCredentialSources(
   top: Scope,
 ): AsyncGenerator<{ readonly scope: Scope; readonly path: string; readonly credentials: AsyncIterable<Credential> }> {
   for await (const scope of scanScopes(runtime, top)) {
-    // Leases come first, because an older lease loses its links when its token is revoked.
     yield { scope, path: 'sys/leases/', credentials: scanLeases(runtime, call, scope) };
     yield { scope, path: 'auth/token/', credentials: scanTokens(runtime, call, scope) };
     for (const mount of listCredentialMounts(runtime, scope.id))
@@ -86,7 +85,7 @@ export async function* scanTokens(
     requireActive(call);
     const token = readTokenRecordByAccessor(state, scope.id, key.slice(prefix.length));
     if (token !== undefined)
-      yield { kind: 'token', scope, token, links: resolveServiceLinks(runtime, readTokenLinks(state, token)) };
+      yield { kind: 'token', scope, token, links: resolveServiceLinks(runtime, getTokenLinks(token)) };
   }
 }
 
@@ -99,8 +98,7 @@ export async function* scanLeases(
   for await (const key of scanKeys(state, leasePrefix)) {
     requireActive(call);
     const lease = readLease(state, key.slice(leasePrefix.length));
-    if (lease !== undefined)
-      yield { kind: 'lease', scope, lease, links: resolveServiceLinks(runtime, readLeaseLinks(runtime, lease)) };
+    if (lease !== undefined) yield { kind: 'lease', scope, lease, links: resolveServiceLinks(runtime, lease.links) };
   }
 }
 
@@ -141,14 +139,6 @@ export async function* scanServices(
 export function findLoginPrincipal(credential: Credential): string | undefined {
   if (!('stored' in credential) || credential.stored.login === undefined) return undefined;
   return deriveLoginPrincipal(credential.mount.view, credential.stored.login.aliasName);
-}
-
-/** Returns a lease's links. A lease that stores none has those of its token, while that exists. */
-export function readLeaseLinks(runtime: StateReader, lease: Lease): readonly Link[] {
-  if (lease.links.length > 0) return lease.links;
-  const state = getScanState(runtime, clusterMounts.token);
-  const token = readTokenRecord(state, lease.tokenId);
-  return token === undefined ? [] : readTokenLinks(state, token);
 }
 
 /** Returns the name of a lease's database user or the serial number of its certificate, or an empty string. */

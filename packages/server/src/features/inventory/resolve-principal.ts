@@ -4,10 +4,14 @@ import { findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/record
 import { findAliasByName, findEntityByName, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { decryptBatchToken } from '@lockstep/auth/token/batch-token';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
-import { deriveLoginPathPrincipal, deriveLoginPrincipal, deriveSecretIdPrincipal } from '@lockstep/auth/token/links';
+import {
+  deriveLoginPathPrincipal,
+  deriveLoginPrincipal,
+  deriveSecretIdPrincipal,
+  getTokenLinks,
+} from '@lockstep/auth/token/links';
 import {
   getTokenNamespace,
-  readTokenLinks,
   readTokenRecord,
   readTokenRecordByAccessor,
   readTokenRecordByValue,
@@ -32,7 +36,6 @@ import { getCallScope, getRoutingState, type Scope } from '../../request/scope.t
 import {
   findLeasedName,
   getScanState,
-  readLeaseLinks,
   scanCredentials,
   scanLeases,
   scanMount,
@@ -204,14 +207,14 @@ function formatEntityName(search: Search, { id, name, aliasIds: [aliasId = ''] }
 
 function matchToken(search: Search, token: Token | undefined): readonly Match[] {
   if (token === undefined || getTokenNamespace(token) !== search.scope.id) return [];
-  const links = readTokenLinks(getScanState(search.runtime, clusterMounts.token), token);
+  const links = getTokenLinks(token);
   const name = token.accessor === '' ? token.id : `accessor:${token.accessor}`;
   return [{ ...matchCredential(search, 'token', name, links), token }];
 }
 
 /** Returns the token that obtained a lease, unless it belongs to an ancestor namespace. */
 function matchLease(search: Search, lease: Lease): readonly Match[] {
-  const match = matchCredential(search, 'token', `lease:${lease.id}`, readLeaseLinks(search.runtime, lease));
+  const match = matchCredential(search, 'token', `lease:${lease.id}`, lease.links);
   const [principal = ''] = match.principals;
   if (parsePrincipal(principal, 'token')?.namespace !== search.scope.id) return [];
   const [owner] = matchToken(search, readTokenRecord(getScanState(search.runtime, clusterMounts.token), lease.tokenId));

@@ -7,7 +7,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { getCallScope } from '../../request/scope.ts';
-import { findLeasedName, readLeaseLinks } from '../inventory/credentials.ts';
+import { findLeasedName } from '../inventory/credentials.ts';
 import { findHolder } from '../inventory/holder.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
@@ -41,7 +41,7 @@ export function describeLease(runtime: StateReader, call: LeaseCall, id: string)
 
 /** Omits the accessor, because the `default` policy allows a lookup, and a holder from another namespace. */
 function describeHolder(runtime: StateReader, call: LeaseCall, lease: Lease): JsonObject {
-  const holder = findHolder(runtime, getCallScope(call), readLeaseLinks(runtime, lease));
+  const holder = findHolder(runtime, getCallScope(call), lease.links);
   const token = readTokenRecord(runtime.state(clusterMounts.token), lease.tokenId);
   return {
     display_name: token !== undefined && getTokenNamespace(token) === call.namespace.id ? token.displayName : '',

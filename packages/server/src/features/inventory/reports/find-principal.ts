@@ -8,7 +8,8 @@ import {
   readEntity,
   readGroup,
 } from '@lockstep/auth/identity/read-identity';
-import { findTokenByAccessor, readTokenLinks, type Token } from '@lockstep/auth/token/lookup';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
 import type { ObjectReference } from '@lockstep/contract/access-reports';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
@@ -196,7 +197,7 @@ function createMatchers(context: ReportContext, scope: Scope) {
       ),
     token: (token?: Token, matchedBy = 'accessor') => {
       if (token === undefined) return undefined;
-      const principals = readTokenLinks(runtime.state(clusterMounts.token), token)
+      const principals = getTokenLinks(token)
         .slice(-1)
         .map((link) => link.principal);
       return build({ kind: 'credential', token, principals }, referToToken(context, scope, token), matchedBy);

@@ -2,15 +2,14 @@
 // They are in classes because V8 defines the getters of an object literal again for each object.
 import { toMetadataMap } from '@lockstep/auth/identity/read-identity';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import { getTokenNamespace, readTokenLinks } from '@lockstep/auth/token/lookup';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Caller, RequestNetworkOrigin } from '@lockstep/contract/engine';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { Link } from '@lockstep/contract/provenance.generated';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { Principal } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
@@ -63,8 +62,7 @@ export class RequestCaller implements Caller {
   }
 
   get provenance(): readonly Link[] {
-    const tokens = ignoreConflicts(this.#runtime.state(clusterMounts.token), "a token's links never change");
-    return readTokenLinks(tokens, this.#principal.token);
+    return getTokenLinks(this.#principal.token);
   }
 
   get identity(): TemplateIdentity {
