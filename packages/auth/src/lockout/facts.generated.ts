@@ -8,10 +8,7 @@ import * as wire from '@lockstep/contract/wire';
 export interface FailedLogin {
   readonly name: string;
   readonly atMs: number;
-  /**
-   * Number of failed logins that triggers a lockout. Older records store 0, which means a 15-minute lockout after five
-   * failures.
-   */
+  /** Number of failed logins that triggers a lockout. */
   readonly threshold: number;
   readonly lockedMs: number;
   readonly resetMs: number;

@@ -39,11 +39,7 @@ export function buildFailedLoginRecord(call: Pick<Call, 'mount' | 'now'>, name: 
 export function recordFailedLogin(state: WritableState, failed: FailedLogin): void {
   const key = failedLoginsStorageKey(failed.name);
   const before = readFailures(state, key);
-  const threshold = failed.threshold || defaultLockout.threshold;
-  const windowMs =
-    before !== undefined && before.count >= threshold
-      ? failed.lockedMs || defaultLockout.lockedMs
-      : failed.resetMs || defaultLockout.resetMs;
+  const windowMs = before !== undefined && before.count >= failed.threshold ? failed.lockedMs : failed.resetMs;
   const isWithinWindow = before !== undefined && failed.atMs - before.lastMs < windowMs;
   state.put(key, failuresCodec.encode({ count: isWithinWindow ? before.count + 1 : 1, lastMs: failed.atMs }));
 }

@@ -54,6 +54,6 @@ function continueLogin(call: Call, input: FieldValues<typeof fields>): BuiltInDe
   };
 }
 
-function invalidRequestId(reason: string): LoginFailedError {
+export function invalidRequestId(reason: string): LoginFailedError {
   return new LoginFailedError('invalid-input', 'invalid request ID; log in again', `the MFA request ${reason}`);
 }

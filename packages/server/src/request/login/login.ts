@@ -3,6 +3,7 @@ import { encodeSatisfiedMfa } from '@lockstep/auth/identity/mfa/constraints';
 import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import { type ResolvedLoginEntity, resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
+import { invalidRequestId } from '@lockstep/auth/identity/mfa/validation-engine';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import type { Identity } from '@lockstep/auth/identity/read-identity';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
@@ -164,8 +165,7 @@ function continueLogin(runtime: StateReader, { call, grant }: LoginRequest, vali
   const origin = findOrigin(runtime, scope, validation);
   const identities = runtime.state(scope.mounts.identity);
   const deferred = readPendingLogin(identities, validation.pendingLoginId)?.deferred;
-  if (deferred === undefined)
-    return { ...requireEnabledEntity(runtime, scope, validation.entityId), origin, methodFacts: [] };
+  if (deferred === undefined) throw invalidRequestId('was removed during its validation');
   const { entity, identity } = findOrCreateLoginEntity(runtime, call, origin.mount, grant);
   // A new entity has no secret, so the MFA check denies its login. An administrator may create both between the phases.
   const allowedIds = [entity.entityId, derivePlaceholderEntityId(origin.mount.accessor, deferred.aliasName)];
@@ -194,13 +194,6 @@ function findOrigin(runtime: StateReader, scope: Scope, { mountId, path, address
   if (mount?.id !== mountId)
     throw new LockstepError('failed-precondition', 'the auth method of this login was disabled or moved; log in again');
   return { mount, path, address };
-}
-
-function requireEnabledEntity(runtime: StateReader, scope: Scope, entityId: string): LoginEntity {
-  const identity = readIdentity(runtime, scope, entityId, runtime.state(scope.mounts.identity));
-  if (identity === undefined || identity.entity.isDisabled)
-    throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);
-  return { entity: { entityId, isNew: false, facts: [] }, identity };
 }
 
 /** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */
