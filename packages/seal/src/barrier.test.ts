@@ -176,18 +176,6 @@ describe('seal configuration', () => {
     );
   });
 
-  it('decodes the legacy format with one unnamed seal', async () => {
-    const { configuration } = await init();
-    const bytes = encodeSealConfiguration(withFirstSeal(configuration, { name: 'other' }));
-    const name = Buffer.from([10 * 8 + 2, 5, ...Buffer.from('other')]);
-    const at = bytes.indexOf(name);
-    const old = Buffer.concat([bytes.subarray(0, at)]);
-    expect(decodeSealConfiguration(old)).toMatchObject({
-      seals: [{ name: 'static', kind: 'static' }],
-      rotation: { isEnabled: true, intervalSeconds: 0 },
-    });
-  });
-
   it('rejects input truncated before the end of the keyring', async () => {
     const { configuration } = await init();
     const bytes = encodeSealConfiguration(configuration);

@@ -57,8 +57,7 @@ export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
   try {
     const { name, kind, shares, threshold, setId, wrappedRootKey, otherSeals, rotation, ...rest } =
       sealConfigurationCodec.decode(Buffer.from(input));
-    // Older configurations had a single, unnamed seal. Use its type as its name.
-    const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
+    const first = { name, kind, shares, threshold, setId, wrappedRootKey };
     return validateConfiguration({
       ...rest,
       seals: [first, ...otherSeals],
