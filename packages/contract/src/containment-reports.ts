@@ -59,7 +59,7 @@ export type CredentialCounts = {
   readonly certificates: number;
   readonly acme_accounts: number;
   /** Authorizations of OIDC clients, each with its code or tokens. */
-  readonly oidc_grants?: number;
+  readonly oidc_grants: number;
 };
 
 export type ListedCredential = {

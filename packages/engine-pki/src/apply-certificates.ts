@@ -19,10 +19,10 @@ export function applyCertificateIssued(state: WritableState, fact: CertificateIs
   return result;
 }
 
-/** Stores a certificate. One that was issued without a role is also added to the legacy expiry index. */
+/** Stores a certificate. One without a role is also added to a separate expiry index. */
 function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateStorageKey(serial), certificateCodec.encode(certificate));
-  if (certificate.role === '') state.put(key.legacyExpiryIndexKey(certificate.notAfterSeconds, serial), emptyValue);
+  if (certificate.role === '') state.put(key.rolelessExpiryIndexKey(certificate.notAfterSeconds, serial), emptyValue);
 }
 
 /** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
@@ -70,7 +70,7 @@ export function removeCertificate(state: WritableState, serial: string): Certifi
     state.delete(key.revocationIndexKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }));
   }
   if (role === '') {
-    state.delete(key.legacyExpiryIndexKey(notAfterSeconds, serial));
+    state.delete(key.rolelessExpiryIndexKey(notAfterSeconds, serial));
     return certificate;
   }
   state.delete(key.certificateIndexKey(issuerId, role, { notAfterSeconds, serial }));

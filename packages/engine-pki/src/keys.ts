@@ -53,10 +53,10 @@ export const crlConfigKey = 'config/crl';
 export const certificateStorageKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
-/** Returns a certificate's key in the legacy expiry index. That index lists certificates stored without a role name. */
-export const legacyExpiryIndexKey = (notAfterSeconds: number, serial: string): string =>
-  `${legacyExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
-export const legacyExpiryPrefix = 'due/';
+/** Returns a certificate's key in the expiry index of those without a role, such as one that only its revocation stored. */
+export const rolelessExpiryIndexKey = (notAfterSeconds: number, serial: string): string =>
+  `${rolelessExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
+export const rolelessExpiryPrefix = 'due/';
 
 /** Storage prefix of the index of certificates by issuer, role and expiry time. */
 export const certificateIndexPrefix = 'by/';

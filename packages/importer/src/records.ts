@@ -1,6 +1,5 @@
 // The cluster's records of what came from the source Vault, below `sys/import`.
 import { getObjectArrayField } from '@lockstep/contract/json';
-import { ImportError } from './import-error.ts';
 import type { MigrationContext } from './migration.ts';
 import { getStringField, type MigrationClient } from './migration-client.ts';
 
@@ -94,8 +93,7 @@ export async function* listRecords(to: MigrationClient, prefix: string): AsyncGe
   }
 }
 
-/** Throws unless the cluster keeps import records, and the token may read them. */
+/** Throws unless the token may read the import records. */
 export async function requireRecords(to: MigrationClient): Promise<void> {
-  if ((await to.request('GET', 'sys/import/objects', undefined, { prefix: 'sys/namespaces/' })) === undefined)
-    throw new ImportError('remote', `${to.address} is too old for this importer`, 'Upgrade the cluster first.');
+  await to.request('GET', 'sys/import/objects', undefined, { prefix: 'sys/namespaces/' });
 }

@@ -6,7 +6,7 @@ import type { VersionedValue } from './stored-value.ts';
 
 /**
  * Maintains the digest of the whole state incrementally: each write removes the old record's hash and adds the new one.
- * If the initial digest is unknown, as after an upgrade or restore, changes accumulate until a scan supplies it.
+ * If the initial digest is unknown, as after a restore, changes accumulate until a scan supplies it.
  */
 export class StateHash {
   #hasher: StateRecordHasher | undefined;

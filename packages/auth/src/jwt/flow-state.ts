@@ -11,7 +11,7 @@ import { oidcLoginTimeoutMs } from './limits.ts';
  */
 export type CallbackMode = 'client' | 'direct' | 'device';
 
-/** Returns the role's callback mode. Older roles have none and default to `client`. */
+/** Returns the role's callback mode, which defaults to `client`. */
 export function getCallbackMode({ callbackMode }: JwtRole): CallbackMode {
   return callbackMode === 'direct' || callbackMode === 'device' ? callbackMode : 'client';
 }

@@ -27,7 +27,7 @@ async function readContainedPaths(api: ApiClient): Promise<ReadonlyMap<string, C
     return new Map(active.flatMap((one) => one.paths.map((path) => [path.toLowerCase(), one] as const)));
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    // The namespace is still to be created, or the server is too old to have containments.
+    // The namespace is still to be created.
     return error.status === 404 ? new Map() : undefined;
   }
 }

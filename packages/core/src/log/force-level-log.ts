@@ -38,7 +38,7 @@ export interface ForceMembershipOptions {
   readonly directory: string;
   readonly clusterId: string;
   readonly node: NodeId;
-  /** Members from the node's configuration, used for older logs that do not store member names and addresses. */
+  /** Members from the node's configuration, for a log that does not store their names and addresses yet. */
   readonly initialMembers: readonly BootstrapMember[];
   /**
    * Called with the plan while the log is locked. Resolve to the payload of the log entry that records the recovery.

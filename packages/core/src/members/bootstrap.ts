@@ -29,10 +29,7 @@ export function buildBootstrapMembership(options: {
   return { ...emptyMembership, voters: options.members.map(({ node }) => node), memberList };
 }
 
-/**
- * Adds the members' names and addresses from the configuration to a membership that an older version stored without
- * them.
- */
+/** Adds the members' names and addresses from the configuration. A new log stores only their IDs. */
 export function fillMissingMemberDetails(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
   if (membership.memberList !== undefined || bootstrap.memberList === undefined) return membership;
   const nodes = listMemberIds(membership);

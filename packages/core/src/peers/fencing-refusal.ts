@@ -44,7 +44,7 @@ export function parseRejectionByPeer(metadata: Metadata | undefined): RejectionB
   return kind === 'removed' && epoch !== undefined && index !== undefined ? { kind, epoch, index } : undefined;
 }
 
-/** Returns the MAC that authenticates a peer's connection refusal. Sealed nodes and older versions send none. */
+/** Returns the MAC that authenticates a peer's connection refusal. Sealed nodes send none. */
 export function readMacFromGrpcMetadata(metadata: Metadata | undefined): Uint8Array | undefined {
   const [proof] = metadata?.get(proofKey) ?? [];
   return typeof proof === 'string' ? undefined : proof;

@@ -146,8 +146,5 @@ export interface RemovedNodes {
 /** A peer's claim that this node was removed or that its disk was replaced. */
 export type RejectionByPeer =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
-  /**
-   * The node's disk was replaced. `incarnation` is the refused one, or 0 if the peer's version is too old to send
-   * it.
-   */
+  /** The node's disk was replaced. `incarnation` is the refused one. */
   | { readonly kind: 'other-disk'; readonly incarnation: number };

@@ -104,7 +104,7 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
     deltaSeconds: parseDuration('delta_rebuild_interval', values.delta_rebuild_interval ?? old.deltaSeconds),
     allowsExpiredRevocation: values.allow_expired_cert_revocation ?? old.allowsExpiredRevocation,
     entriesMax: resolveEntriesMax(values.max_crl_entries, old.entriesMax),
-    texts: texts,
+    texts,
   };
   const expirySeconds = parseDuration('expiry', values.expiry ?? before.expirySeconds);
   checkSettings(expirySeconds, settings);

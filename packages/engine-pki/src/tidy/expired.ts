@@ -9,7 +9,7 @@ import { accountPrefix } from '../acme/keys.ts';
 import {
   certificateStorageKey,
   crlConfigKey,
-  legacyExpiryPrefix,
+  rolelessExpiryPrefix,
   certificateIndexPrefix,
   parseCertificateIndexKey,
 } from '../keys.ts';
@@ -44,7 +44,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
   let seen = 0;
   const certificates = ignoreConflicts(call.state, 'a page has thousands of certificates, and all have expired');
   for (let skips = 0; at !== undefined && skips < tidyRangeReadsPerStepMax && seen < work.pageSize; skips++) {
-    const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : certificateIndexPrefix;
+    const prefix: string = at.startsWith(rolelessExpiryPrefix) ? rolelessExpiryPrefix : certificateIndexPrefix;
     const limit = work.pageSize - seen;
     const keys = await call.state.keys({ prefix, from: at, limit });
     const group = getGroup(keys[0] ?? '');
@@ -60,7 +60,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
     const last = due.at(-1);
     if (last !== undefined && due.length === limit) at = `${last}0`;
     else if (keys.length > 0) at = keyAfterGroup(group);
-    else at = prefix === certificateIndexPrefix ? legacyExpiryPrefix : undefined;
+    else at = prefix === certificateIndexPrefix ? rolelessExpiryPrefix : undefined;
   }
   return { expired, revoked, accounts: [], next: at ?? nextPhase };
 }

@@ -166,7 +166,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
     isEnabled: values.enabled ?? before.isEnabled,
     intervalSeconds: values.interval_duration ?? before.intervalSeconds,
     options: work,
-    storedOnly: storedOnly,
+    storedOnly,
   };
   if (settings.intervalSeconds < tidyIntervalSecondsMin)
     throw new LockstepError('invalid-input', `interval_duration must be at least ${tidyIntervalSecondsMin}s`);

@@ -24,17 +24,17 @@ export interface ScopedRequest extends ApiRequest {
 /** A request to a node-local route. Without `scope`, it is in the root namespace: the dispatcher has checked that. */
 export type MaybeScopedRequest = ApiRequest & { readonly scope?: Scope };
 
-type HostState = { readonly state: (mount: MountId) => ReadableState };
+type MountStateReader = { readonly state: (mount: MountId) => ReadableState };
 
 /** Returns the scope of a namespace, even while it is locked or being deleted. Returns undefined once it is removed. */
-export function findScope(runtime: HostState, id: NamespaceId): Scope | undefined {
+export function findScope(runtime: MountStateReader, id: NamespaceId): Scope | undefined {
   if (id === rootNamespace) return rootScope;
   const record = readNamespace(runtime.state(clusterMounts.namespace), id);
   return record === undefined ? undefined : getRecordScope(record);
 }
 
 /** Like {@link findScope}, but throws `not-found` if the namespace is removed. */
-export function readScope(runtime: HostState, id: NamespaceId): Scope {
+export function readScope(runtime: MountStateReader, id: NamespaceId): Scope {
   const scope = findScope(runtime, id);
   if (scope === undefined)
     throw new LockstepError('not-found', 'namespace not found', { subcode: 'unknown-namespace' });
@@ -53,7 +53,7 @@ export function getRecordScope(record: Namespace): Scope {
 }
 
 /** Reports whether a namespace exists and its deletion has not started. */
-export function isNamespaceLive(runtime: HostState, id: NamespaceId): boolean {
+export function isNamespaceLive(runtime: MountStateReader, id: NamespaceId): boolean {
   if (id === rootNamespace) return true;
   const record = readNamespace(runtime.state(clusterMounts.namespace), id);
   return record !== undefined && record.deletion === undefined;
@@ -72,7 +72,7 @@ export interface LockExemptions {
  * @throws {LockstepError} `not-found` if it is being deleted, or `namespace-locked` if it or an ancestor is locked.
  */
 export function requireAvailableScope(
-  runtime: HostState,
+  runtime: MountStateReader,
   scope: NamespaceView,
   { ignoresOwnLock = false, ignoresLocksBelow }: LockExemptions = {},
 ): void {
@@ -96,7 +96,7 @@ export function requireAvailableScope(
 }
 
 /** Returns the state that holds a namespace's mount table, for looking up a mount without depending on the whole table. */
-export function getRoutingState(runtime: HostState, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
+export function getRoutingState(runtime: MountStateReader, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
   return ignoreConflicts(
     runtime.state(system),
     'the table is one key, so a change of any mount would rerun every request',
@@ -127,7 +127,7 @@ export function getTenantId({ id, ancestors }: NamespaceView): NamespaceId {
 }
 
 /** Like {@link getTenantId}, for a namespace that may have been removed. */
-export function findTenantId(runtime: HostState, id: NamespaceId): NamespaceId {
+export function findTenantId(runtime: MountStateReader, id: NamespaceId): NamespaceId {
   const scope = findScope(runtime, id);
   return scope === undefined ? id : getTenantId(scope);
 }
@@ -144,7 +144,7 @@ export interface NamespaceRate {
 }
 
 /** Returns the rate quotas of a namespace and its ancestors, innermost first. */
-export function listRateQuotas(runtime: HostState, scope: Scope): readonly NamespaceRate[] {
+export function listRateQuotas(runtime: MountStateReader, scope: Scope): readonly NamespaceRate[] {
   return listEnclosingTenants(scope).flatMap((id) => {
     const { path = '', quota } = readNamespace(runtime.state(clusterMounts.namespace), id) ?? {};
     const rate = quota?.requestsPerSecond ?? 0;

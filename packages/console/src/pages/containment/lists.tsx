@@ -115,9 +115,9 @@ const credentialNouns = [
 ] as const;
 
 export function formatCredentialCounts(counts: CredentialCounts): string {
-  const present = credentialNouns.filter(([kind]) => (counts[kind] ?? 0) > 0);
+  const present = credentialNouns.filter(([kind]) => counts[kind] > 0);
   return (
-    new Intl.ListFormat('en-GB').format(present.map(([kind, noun]) => formatCount(counts[kind] ?? 0, noun))) ||
+    new Intl.ListFormat('en-GB').format(present.map(([kind, noun]) => formatCount(counts[kind], noun))) ||
     'no stored credential'
   );
 }

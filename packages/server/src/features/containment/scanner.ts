@@ -209,7 +209,7 @@ export class ContainmentScanner {
     const before = decodeScannedCredentials(scan);
     const revoked = { ...before.revoked };
     for (const name of Object.values(countNames))
-      revoked[name] = (revoked[name] ?? 0) + Math.max(0, tally.ending.counts[name] - (before.ending.counts[name] ?? 0));
+      revoked[name] += Math.max(0, tally.ending.counts[name] - before.ending.counts[name]);
     const credentialsJson = JSON.stringify({ ending, spared: toCredentialList(tally.spared), revoked });
     const isFinished = ending.total === 0 && !result.problems.some(isScanProblem);
     const isUnchanged = credentialsJson === scan.credentialsJson && result.problems.join() === scan.problems.join();

@@ -27,10 +27,10 @@ export interface StopReason {
   readonly allowsRevocation: boolean;
 }
 
-type HostState = Pick<StateReader, 'state'>;
+type MountStateReader = Pick<StateReader, 'state'>;
 
 /** Also finds a recently disabled mount, whose last leases may still have to be revoked. */
-export function findPluginMount(runtime: HostState, id: MountId): PluginMount | undefined {
+export function findPluginMount(runtime: MountStateReader, id: MountId): PluginMount | undefined {
   const scope = findScope(runtime, getMountNamespace(id));
   if (scope === undefined) return undefined;
   const system = runtime.state(scope.mounts.system);
@@ -42,7 +42,7 @@ export function findPluginMount(runtime: HostState, id: MountId): PluginMount | 
 
 /** Returns undefined if the leader should run an instance for the mount. */
 export function findStopReason(
-  runtime: HostState & Pick<StateReader, 'areExternalCallsAllowed'>,
+  runtime: MountStateReader & Pick<StateReader, 'areExternalCallsAllowed'>,
   { view, plugin, scope, isDisabled }: PluginMount,
 ): StopReason | undefined {
   const stop = (message: string, allowsRevocation = false): StopReason => ({ message, allowsRevocation });
@@ -59,7 +59,7 @@ export function findStopReason(
   return records.some((record) => record?.lock !== undefined) ? stop('the namespace is locked', true) : undefined;
 }
 
-export function isPluginAllowed(runtime: HostState, namespace: NamespaceView, name: string): boolean {
+export function isPluginAllowed(runtime: MountStateReader, namespace: NamespaceView, name: string): boolean {
   if (namespace.id === rootNamespace) return true;
   return resolveAccess(runtime.state(clusterMounts.namespace), namespace).plugins.includes(name);
 }

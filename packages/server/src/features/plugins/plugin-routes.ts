@@ -18,7 +18,7 @@ import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
 import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
-type HostState = Pick<StateReader, 'state'>;
+type MountStateReader = Pick<StateReader, 'state'>;
 
 const route = createRouteFactory<SystemFact>();
 
@@ -39,7 +39,11 @@ const registration = {
 };
 
 /** Returns the `sys/plugins` routes, which manage the catalog, followed by `others`. */
-export function pluginRoutes(runtime: HostState, plugins: PluginCatalog, others: readonly Route<SystemFact>[]): Engine {
+export function pluginRoutes(
+  runtime: MountStateReader,
+  plugins: PluginCatalog,
+  others: readonly Route<SystemFact>[],
+): Engine {
   return defineRoutes<SystemFact>({
     kind: 'plugins',
     description: 'plugin catalog',
@@ -97,7 +101,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   ];
 }
 
-function writeRoutes(runtime: HostState, plugins: PluginCatalog): readonly Route<SystemFact>[] {
+function writeRoutes(runtime: MountStateReader, plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
     route.reviewed({
       operation: 'write',
@@ -166,7 +170,11 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
 }
 
 /** As in Vault, a plugin can be removed while it is mounted, and removing an absent entry succeeds. */
-function deregister(runtime: HostState, call: Call, fields: FieldValues<typeof pluginFields>): Decision<SystemFact> {
+function deregister(
+  runtime: MountStateReader,
+  call: Call,
+  fields: FieldValues<typeof pluginFields>,
+): Decision<SystemFact> {
   const { name } = fields;
   const [engineClass, version] = [getEngineClass(requireType(fields.type)), canonicalizeVersion(fields.version)];
   const isRemoved = (one: Pick<RegisteredPlugin, 'name' | 'version' | 'engineClass'>): boolean =>

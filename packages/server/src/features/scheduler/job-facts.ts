@@ -24,12 +24,8 @@ export const buildDoneFact = (runtime: Versioned, job: JobCompleted): FactRecord
   buildHostFact(runtime, { type: 'jobCompleted', ...job });
 
 /** Returns the fact that sets a job's time. */
-export function buildScheduleFacts(
-  runtime: Versioned,
-  { mount, key }: ScheduledJobId,
-  atMs: number,
-): readonly FactRecord[] {
-  return [buildHostFact(runtime, { type: 'jobScheduled', mount, key, atMs })];
+export function buildScheduleFact(runtime: Versioned, { mount, key }: ScheduledJobId, atMs: number): FactRecord {
+  return buildHostFact(runtime, { type: 'jobScheduled', mount, key, atMs });
 }
 
 /** Returns the record of a job's consecutive failures. If there are none, it has 0 attempts and starts at `nowMs`. */

@@ -23,7 +23,7 @@ import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
 import { FairQueue, type FairQueueLimits } from '../../offload/fair-queue.ts';
-import { addFailure, buildDoneFact, buildScheduleFacts, readFailures } from './job-facts.ts';
+import { addFailure, buildDoneFact, buildScheduleFact, readFailures } from './job-facts.ts';
 import { type JobContext, TimerRunner } from './timer-runner.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
@@ -241,7 +241,7 @@ export class ScheduledJobWorker implements LeaderTask {
       leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },
       completion: [
         buildDoneFact(this.#runtime, due),
-        ...(isValid ? buildScheduleFacts(this.#runtime, due, lease.expiresMs) : []),
+        ...(isValid ? [buildScheduleFact(this.#runtime, due, lease.expiresMs)] : []),
       ],
     };
   }

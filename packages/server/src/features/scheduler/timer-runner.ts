@@ -16,7 +16,7 @@ import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { findScope, listRateQuotas } from '../../request/scope.ts';
 import { isCausedByStandby, requireCaReplicated, requireStandby } from '../../request/standby/await-standby.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import { addFailure, buildDoneFact, buildHostFact, readFailures, buildScheduleFacts } from './job-facts.ts';
+import { addFailure, buildDoneFact, buildHostFact, readFailures, buildScheduleFact } from './job-facts.ts';
 import { type TimerDelay, TimerQuotas } from './timer-quotas.ts';
 import { JobRecorder } from './job-recorder.ts';
 
@@ -108,7 +108,7 @@ export class TimerRunner {
       : buildDoneFact(runtime, due);
     // A handler that runs early finds nothing to do, and sets no timer.
     const isEarly = facts.length === 0 && !staysScheduled && dueMs > run.now;
-    if (isEarly) facts.push(...buildScheduleFacts(runtime, due, dueMs));
+    if (isEarly) facts.push(buildScheduleFact(runtime, due, dueMs));
     const { recordFacts, timerUnchanged } = run.recorder;
     const all = staysScheduled || isEarly ? [...expects, timerUnchanged] : expects;
     await recordFacts({ facts: [first, ...facts], expects: all, decidedMs: run.now }, deadline);
@@ -156,7 +156,7 @@ export class TimerRunner {
   }
 
   #scheduleStandbyCheck({ view, now }: TimerRun, condition: StandbyCondition): readonly FactRecord[] {
-    return buildScheduleFacts(this.#runtime, { mount: view.id, key: getStandbyCheckKey(condition) }, now);
+    return [buildScheduleFact(this.#runtime, { mount: view.id, key: getStandbyCheckKey(condition) }, now)];
   }
 
   async #checkStandby(run: TimerRun, condition: StandbyCondition): Promise<undefined> {

@@ -13,7 +13,7 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope } from '../../request/scope.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
-type HostState = Pick<StateReader, 'state'>;
+type MountStateReader = Pick<StateReader, 'state'>;
 
 export function registerMountConditionGauge(registry: Registry, { sealController, runtime }: GaugeDependencies): void {
   const gauge: Gauge<'condition'> = new Gauge({
@@ -29,7 +29,7 @@ export function registerMountConditionGauge(registry: Registry, { sealController
   });
 }
 
-export function createMountConditionsRoute(runtime: HostState): Route<never> {
+export function createMountConditionsRoute(runtime: MountStateReader): Route<never> {
   return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'mount-conditions',
@@ -46,7 +46,10 @@ export function createMountConditionsRoute(runtime: HostState): Route<never> {
 }
 
 /** Returns nothing for a disabled mount whose data is not yet deleted. */
-function formatEntry(runtime: HostState, { mount: id, path, condition }: MountConditionEntry): readonly JsonObject[] {
+function formatEntry(
+  runtime: MountStateReader,
+  { mount: id, path, condition }: MountConditionEntry,
+): readonly JsonObject[] {
   const scope = findScope(runtime, getMountNamespace(id));
   const mount = scope && findMountById(runtime.state(scope.mounts.system), id);
   if (scope === undefined || mount === undefined) return [];

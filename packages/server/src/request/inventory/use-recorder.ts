@@ -63,7 +63,6 @@ export class UseRecorder {
     const { scope, target, capability, detail, revision } = observed;
     this.#expire(observed.nowMs);
     const recent = this.#findCaller(observed);
-    if (recent === undefined) return;
     let namespace = recent.namespaces.get(scope.id);
     // After a change of the mount table, a path may belong to another mount.
     if (namespace?.mountsVersion !== mountsVersion) {
@@ -115,7 +114,7 @@ export class UseRecorder {
     this.#restoredIndex = restoredIndex;
   }
 
-  #findCaller({ token, capability }: ObservedUse): RecentCaller | undefined {
+  #findCaller({ token, capability }: ObservedUse): RecentCaller {
     const { id, accessor, createdMs } = token;
     const cached = this.#byToken.get(id);
     // An operator can create a token with the value, and so the ID, of a revoked one.
