@@ -35,8 +35,6 @@ export const expiryMetricWindowHoursMax = 720;
 export const certificatesScannedPerSearchMax = 5_000;
 /** Maximum stored certificates of one common name that are examined to find a CA key's identifier. */
 export const certificatesScannedPerKeyMax = 1_000;
-/** Number of index keys that a search reads at once. */
-export const certificateIndexPageSize = 256;
 /** Minimum number of cached CRL entries before the entries of expired certificates are removed from the cache. */
 export const crlCacheEntriesBeforePruning = 10_000;
 

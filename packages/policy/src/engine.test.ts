@@ -10,7 +10,7 @@ import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { passwordPolicyStorageKey, policyCountStorageKey, policyStorageKey } from './keys.ts';
-import { policyListBatchSize, policiesPerNamespaceMax } from './limits.ts';
+import { policiesPerNamespaceMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';
 
 const readAll = 'path "kv/*" { capabilities = ["read"] }';
@@ -175,8 +175,7 @@ it('apply is deterministic and maintains the policy count', () => {
 it('lists more than one page of password policies', async () => {
   const mount = engine();
   mount.state.transact(1, (state) => {
-    for (let index = 0; index <= policyListBatchSize; index++)
-      state.put(passwordPolicyStorageKey(`p${index}`), Buffer.from('x'));
+    for (let index = 0; index < 1001; index++) state.put(passwordPolicyStorageKey(`p${index}`), Buffer.from('x'));
   });
-  expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(policyListBatchSize + 1);
+  expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(1001);
 });

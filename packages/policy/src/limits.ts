@@ -20,8 +20,6 @@ export const wildcardPathSegmentsPerPolicyMax = 16_384;
 export const rulePathLengthMax = 4096;
 /** Maximum policies per namespace. All their names must fit in one response. */
 export const policiesPerNamespaceMax = 10_000;
-/** Number of keys per range read when listing policies. */
-export const policyListBatchSize = 1000;
 /** Maximum length of user input quoted in an error: enough to locate the problem without flooding logs. */
 export const errorExcerptLengthMax = 40;
 /** Maximum total length of the policy texts in a detailed list, which is built in memory. */

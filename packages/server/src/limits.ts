@@ -192,8 +192,6 @@ export const overdueKeysCountedPerScrapeMax = 50_000;
 export const clockAcceptPollMs = 50;
 /** Maximum mounts and records that one request for `sys/overdue-rotations` examines. */
 export const rotationRecordsPerPageMax = 2_000;
-/** Maximum records that such a request decodes in one turn of the event loop. */
-export const rotationRecordsPerReadMax = 100;
 /** Maximum mounts in a response of `sys/mount-conditions`. */
 export const conditionMountsPerListMax = 100;
 /** How long before its rotation time a KV secret counts as due soon. Two weeks leave time to obtain a third party's key. */

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readCrl } from '@lockstep/x509/crl';
@@ -9,7 +10,7 @@ import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished
 import type { PathValidationCertificate } from '@lockstep/x509/path/path-certificate';
 import { rolePrefix } from '../roles/role-name.ts';
 import { loadTrustAnchors } from './anchors.ts';
-import { clockSkewMs, rolesTriedPerLoginMax } from './limits.ts';
+import { clockSkewMs } from './limits.ts';
 
 /**
  * Verifies a downloaded CRL. CRLs usually travel over plain HTTP, and a forged or replayed one would undo revocations.
@@ -42,9 +43,5 @@ const invalidCrlError = (reason: string): LockstepError =>
 
 async function* iterateAnchors(tracked: ReadableState): AsyncGenerator<PathValidationCertificate> {
   const state = ignoreConflicts(tracked, 'a mount may have any number of roles, and a CRL outlives their changes');
-  for (let from: string | undefined = rolePrefix; from !== undefined; ) {
-    const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedPerLoginMax + 1 });
-    for (const key of keys.slice(0, rolesTriedPerLoginMax)) yield* await loadTrustAnchors(state, key);
-    from = keys[rolesTriedPerLoginMax];
-  }
+  for await (const key of scanKeys(state, rolePrefix)) yield* await loadTrustAnchors(state, key);
 }

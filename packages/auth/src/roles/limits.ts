@@ -2,5 +2,3 @@
 export const roleNameLengthMax = 128;
 /** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
 export const namesPerListResponseMax = 100_000;
-/** Number of keys fetched per range read while listing. */
-export const listBatchSize = 1000;

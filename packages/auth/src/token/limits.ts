@@ -35,5 +35,3 @@ export const rolesListedMax = 10_000;
  * Maximum accessors per list response. Larger lists fail with a pagination hint instead of being truncated silently.
  */
 export const listedAccessorsMax = 100_000;
-/** Number of keys fetched per range read while listing. */
-export const listBatchSize = 1000;

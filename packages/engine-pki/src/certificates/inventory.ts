@@ -4,6 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseDuration } from '@lockstep/contract/duration';
 import { type FieldSpec, textField, type FieldValues, booleanField } from '@lockstep/contract/fields';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
@@ -19,7 +20,7 @@ import {
   certificatesByNameIndexPrefix,
   parseCertificateIndexKey,
 } from '../keys.ts';
-import { certificateIndexPageSize, resourceNameLengthMax, uriLengthMax } from '../limits.ts';
+import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type Certificate, certificateCodec } from '../facts.generated.ts';
 import { parseTime } from './validity.ts';
 
@@ -141,17 +142,6 @@ function scanSerials(state: ReadableState, query: SearchQuery, last: Cursor | un
 async function* scanBySerial(state: ReadableState, after: string): AsyncGenerator<string> {
   const from = after === '' ? certificatePrefix : `${certificateStorageKey(after)}\0`;
   for await (const key of scanKeys(state, certificatePrefix, from)) yield key.slice(certificatePrefix.length);
-}
-
-async function* scanKeys(state: ReadableState, prefix: string, from: string): AsyncGenerator<string> {
-  let at = from;
-  for (;;) {
-    const keys = await state.keys({ prefix, from: at, limit: certificateIndexPageSize });
-    yield* keys;
-    const end = keys.at(-1);
-    if (end === undefined || keys.length < certificateIndexPageSize) return;
-    at = `${end}\0`;
-  }
 }
 
 /** Scans the name index. A certificate with several matching names is yielded only for the first of them. */

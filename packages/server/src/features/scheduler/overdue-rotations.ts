@@ -3,15 +3,15 @@ import type { Reply } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 import { rotationOverdueMs } from '@lockstep/contract/scheduled-job';
-import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts, getMountInNamespace, internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime, type ScheduledJobId } from '@lockstep/storage/schedule-index';
 import { findDeferral } from '../../apply/job-delays.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
-import { rotationRecordsPerPageMax, rotationRecordsPerReadMax } from '../../limits.ts';
+import { rotationRecordsPerPageMax } from '../../limits.ts';
 import type { MountRouter } from '../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
@@ -81,7 +81,7 @@ async function* examineNamespaces(runtime: MountRouter, start: readonly string[]
   const [first = '', ...rest] = start;
   if (first === '') yield* examineMounts(runtime, rootScope, ['', ...rest]);
   const prefix = namespaceRecordKey('');
-  for await (const key of iterateKeys(runtime.state(clusterMounts.namespace), prefix, prefix + first)) {
+  for await (const key of scanKeys(runtime.state(clusterMounts.namespace), prefix, prefix + first)) {
     const id = NamespaceId(key.slice(prefix.length));
     const scope = isNamespaceLive(runtime, id) ? findScope(runtime, id) : undefined;
     if (scope === undefined) yield { position: [id] };
@@ -103,20 +103,11 @@ async function* examineMounts(runtime: MountRouter, scope: Scope, start: readonl
     const firstRule = rules.findIndex(({ prefix }) => from.startsWith(prefix));
     for (const { prefix, findDueMs, rotationPath } of rules.slice(Math.max(0, firstRule))) {
       if (findDueMs === undefined || rotationPath === undefined) continue;
-      for await (const key of iterateKeys(state, prefix, from.startsWith(prefix) ? from : prefix)) {
+      for await (const key of scanKeys(state, prefix, from.startsWith(prefix) ? from : prefix)) {
         const name = key.slice(prefix.length);
         const [path, dueMs = Infinity] = [scope.path + mount.view.path + rotationPath + name, findDueMs(state, name)];
         yield { position: [namespace, id, key], rotation: { path, dueMs, job: { mount: id, key } } };
       }
     }
-  }
-}
-
-async function* iterateKeys(state: ReadableState, prefix: string, first: string): AsyncGenerator<string> {
-  for (let from = first; ; ) {
-    const keys = await state.keys({ prefix, from, limit: rotationRecordsPerReadMax });
-    yield* keys;
-    if (keys.length < rotationRecordsPerReadMax) return;
-    from = `${keys.at(-1)}\0`;
   }
 }
