@@ -5,6 +5,7 @@ import { StringDecoder } from 'node:string_decoder';
 import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { auditLineCharsMax } from './limits.ts';
 
 /** The fields that link an audit line to its predecessor in the hash chain. */
@@ -19,22 +20,13 @@ export interface HashChainLink {
 
 /** Parses an audit line. Returns undefined unless it is a JSON object with a valid `chain` field. */
 export function parseAuditLine(text: string): { readonly [member: string]: unknown } | undefined {
-  const line = parseObject(text);
+  const line = tryParseJsonObject(text);
   return line !== undefined && extractChainLink(line) !== undefined ? line : undefined;
 }
 
 export function parseHashChainLink(text: string): HashChainLink | undefined {
-  const line = parseObject(text);
+  const line = tryParseJsonObject(text);
   return line === undefined ? undefined : extractChainLink(line);
-}
-
-function parseObject(text: string): { readonly [member: string]: unknown } | undefined {
-  try {
-    const line: unknown = JSON.parse(text);
-    return isObject(line) ? line : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function extractChainLink({ chain, time }: { readonly [member: string]: unknown }): HashChainLink | undefined {

@@ -8,6 +8,21 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
 }
 
+/** Parses JSON, or returns undefined. It discards the parser's error, which may quote a secret. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Like {@link tryParseJson}, but also returns undefined for a value that is not an object. */
+export function tryParseJsonObject(text: string): JsonObject | undefined {
+  const value = tryParseJson(text);
+  return isJsonObject(value) ? value : undefined;
+}
+
 /** Returns the named field if it is an object. */
 export function getObjectField(object: JsonObject, name: string): JsonObject | undefined {
   const value = object[name];
@@ -21,8 +36,8 @@ export function getObjectArrayField(object: JsonObject | undefined, name: string
 }
 
 /** Returns the strings in the named field, or an empty array if the field is not an array. */
-export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
-  const value = object[name];
+export function getStringArrayField(object: JsonObject | undefined, name: string): readonly string[] {
+  const value = object?.[name];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }
 

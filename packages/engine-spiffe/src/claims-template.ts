@@ -1,8 +1,7 @@
 // A role's template: the JSON claims of a JWT-SVID, whose `sub` is also the ID of an X.509-SVID.
 import { resolveClaimPlaceholder } from '@lockstep/contract/claim-placeholder';
 import { fieldError } from '@lockstep/contract/errors';
-import { isObject } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, tryParseJsonObject } from '@lockstep/contract/json';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import { claimsLengthMax } from './limits.ts';
 import {
@@ -85,11 +84,7 @@ export function renderClaims({ text }: ClaimsTemplate, values: TemplateValues, n
 }
 
 function parseObject(text: string): JsonObject {
-  try {
-    const claims: JsonObject = JSON.parse(text);
-    if (isObject(claims)) return claims;
-  } catch {
-    // The error below reports invalid JSON.
-  }
+  const claims = tryParseJsonObject(text);
+  if (claims !== undefined) return claims;
   throw fieldError('template', 'must be a SPIFFE ID, or a JSON object such as {"sub": "spiffe://example.org/web"}');
 }

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { ImportError } from './import-error.ts';
 import { auditedApiPathsPerRequestMax, auditedApiPathsToCheckMax } from './limits.ts';
 import type { MigrationContext } from './migration.ts';
@@ -54,7 +55,7 @@ export async function reportUnsupportedPathsInAuditLog(migration: MigrationConte
  * mounts, because they accept any path.
  */
 function parseUsedPath(line: string): string | undefined {
-  const entry = parseLine(line);
+  const entry = tryParseJsonObject(line);
   if (entry?.['type'] !== 'response' || getStringField(entry, 'error') !== '') return undefined;
   const request = entry['request'] as JsonObject | undefined;
   const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => getStringField(request, name));
@@ -63,14 +64,4 @@ function parseUsedPath(line: string): string | undefined {
   return type === 'kv' || type === 'cubbyhole'
     ? undefined
     : `${operation} ${type} ${mount} ${path.slice(mount.length)}`;
-}
-
-/** Parses an audit line. Returns undefined for a truncated or invalid line. */
-function parseLine(line: string): JsonObject | undefined {
-  try {
-    const entry: unknown = JSON.parse(line);
-    return typeof entry === 'object' && entry !== null ? (entry as JsonObject) : undefined;
-  } catch {
-    return undefined;
-  }
 }

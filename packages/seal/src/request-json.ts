@@ -1,3 +1,4 @@
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { redact } from '@lockstep/contract/redact';
 import { SealError } from '@lockstep/contract/seal';
 import { sendRequest } from '@lockstep/net/http-client';
@@ -31,7 +32,7 @@ export async function requestJson(options: KmsRequest): Promise<{ readonly [name
       name,
       error: `status ${status}: ${redact(text, collectSecrets(options))}`,
     });
-  const response = parseJsonObject(text);
+  const response = tryParseJsonObject(text);
   if (response === undefined) throw new SealError('invalid-response', `seal "${name}" did not return a JSON object`);
   return response;
 }
@@ -53,15 +54,6 @@ export function requireStringField(
   const value = response[field];
   if (typeof value === 'string' && value !== '') return value;
   throw new SealError('invalid-response', `seal "${name}" returned a response without ${field}`);
-}
-
-function parseJsonObject(text: string): { readonly [name: string]: unknown } | undefined {
-  try {
-    const response: unknown = JSON.parse(text);
-    return typeof response === 'object' && response !== null && !Array.isArray(response) ? { ...response } : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 async function send(options: KmsRequest): Promise<{ readonly status: number; readonly text: string }> {

@@ -2,7 +2,7 @@
 import type { KeyObject } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, tryParseJson } from '@lockstep/contract/json';
 import { getCertificatePublicKey } from '@lockstep/x509/parse-certificate';
 import {
   type PathValidationCertificate,
@@ -50,7 +50,7 @@ export function formatJwk(key: KeyObject): JsonObject {
  * @throws {LockstepError} `invalid-input`, naming `field`, if the document or one of its known keys is malformed.
  */
 export function parseBundle(text: string, field: string): TrustBundle {
-  const document = parseJson(text);
+  const document = tryParseJson(text);
   if (!isObject(document) || !Array.isArray(document['keys']))
     throw fieldError(field, 'must be a SPIFFE bundle: a JSON object with a list of "keys"');
   requireKeyCountWithinLimit(document['keys'].length, field);
@@ -102,11 +102,3 @@ function requireKeyCountWithinLimit(count: number, field: string): void {
 
 const readCount = (value: unknown): number | undefined =>
   typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}

@@ -1,5 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { formatTokenSettingsWithLegacyNames } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
@@ -23,7 +23,7 @@ export function readRoleSettings(
   const all: JsonObject = {
     ...formatRole(role),
     role_id: role.roleId,
-    bound_cidr_list: listOrNull(role.secretIdBoundCidrs),
+    bound_cidr_list: nullIfEmpty(role.secretIdBoundCidrs),
   };
   const entries = names.filter((name) => all[name] !== undefined).map((name) => [name, all[name]]);
   return { reply: { data: Object.fromEntries(entries) } };
@@ -35,14 +35,9 @@ function formatRole(role: AppRole): JsonObject {
     ...(role.aliasFromMetadata === '' ? {} : { alias_from_metadata: role.aliasFromMetadata }),
     bind_secret_id: role.needsSecretId,
     local_secret_ids: role.hasLocalSecretIds,
-    secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),
+    secret_id_bound_cidrs: nullIfEmpty(role.secretIdBoundCidrs),
     secret_id_num_uses: role.secretIdNumUses,
     secret_id_ttl: role.secretIdTtlSeconds,
     ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
-}
-
-/** Converts an empty CIDR list to null, as Vault clients expect. */
-function listOrNull(list: readonly string[]): readonly string[] | null {
-  return list.length === 0 ? null : list;
 }

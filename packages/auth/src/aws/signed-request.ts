@@ -3,6 +3,7 @@
 // credential: no error quotes a value from it.
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJson } from '@lockstep/contract/json';
 import type { AwsClientConfig } from './facts.generated.ts';
 import { signedRequestHeadersMax } from './limits.ts';
 import { formatRegionalStsEndpoint, globalStsEndpoint, isRegion, isStsHost } from '@lockstep/aws-api/sts-hosts';
@@ -109,7 +110,7 @@ function parseQuery(method: SignedRequest['method'], url: URL, allowedNames: rea
 /** Returns the headers by lower-case name. A repeated header is rejected, because STS might read another value. */
 function parseHeaders(text: string): NamedValues {
   const field = 'iam_request_headers';
-  const given = parseJson(text.trimStart().startsWith('{') ? text : decodeBase64(field, text));
+  const given = tryParseJson(text.trimStart().startsWith('{') ? text : decodeBase64(field, text));
   if (!isObject(given)) throw fieldError(field, 'must be a JSON object, as text or in base64');
   const entries = Object.entries(given);
   if (entries.length > signedRequestHeadersMax)
@@ -124,15 +125,6 @@ function parseHeaders(text: string): NamedValues {
     headers.set(name.toLowerCase(), content.trim());
   }
   return headers;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // Discard the parser's error, because it quotes the input.
-    return undefined;
-  }
 }
 
 /** Reads the one signature of the request. With two, STS could verify another one than this code inspects. */

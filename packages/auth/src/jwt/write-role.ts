@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
@@ -129,7 +129,7 @@ function parseClaimMappings(given: { readonly [claim: string]: string }): readon
 export function formatRole(role: JwtRole): JsonObject {
   return {
     role_type: role.kind,
-    bound_audiences: listOrNull(role.boundAudiences),
+    bound_audiences: nullIfEmpty(role.boundAudiences),
     bound_subject: role.boundSubject,
     bound_claims: role.boundClaims === '' ? null : JSON.parse(role.boundClaims),
     bound_claims_type: role.matchesGlobs ? 'glob' : 'string',
@@ -143,8 +143,8 @@ export function formatRole(role: JwtRole): JsonObject {
     expiration_leeway: formatLeeway(role.expirationLeeway),
     not_before_leeway: formatLeeway(role.notBeforeLeeway),
     clock_skew_leeway: formatLeeway(role.clockSkewLeeway),
-    oidc_scopes: listOrNull(role.scopes),
-    allowed_redirect_uris: listOrNull(role.redirectUris),
+    oidc_scopes: nullIfEmpty(role.scopes),
+    allowed_redirect_uris: nullIfEmpty(role.redirectUris),
     callback_mode: getCallbackMode(role),
     oidc_disable_confirmation: false,
     ...(role.pollSeconds === 0 ? {} : { poll_interval: role.pollSeconds }),
@@ -154,9 +154,4 @@ export function formatRole(role: JwtRole): JsonObject {
     verbose_oidc_logging: role.isVerbose,
     ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
-}
-
-/** Converts an empty list to null, as Vault clients expect. */
-function listOrNull(list: readonly string[]): readonly string[] | null {
-  return list.length === 0 ? null : list;
 }

@@ -1,4 +1,4 @@
-import type { JsonObject } from '@lockstep/client/client';
+import { getStringArrayField } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
@@ -144,13 +144,8 @@ function printStep(
   if (response.data === undefined)
     return printResponse(terminal, response, { format, done: 'Success! Canceled the operation.' });
   if (format === 'json') return terminal.print(formatJson(response.data));
-  const keys = getStrings(response.data, 'keys_base64').map((key, at) => `Key ${at + 1}: ${key}\n`);
+  const keys = getStringArrayField(response.data, 'keys_base64').map((key, at) => `Key ${at + 1}: ${key}\n`);
   const hidden = ['keys', 'keys_base64', 'pgp_fingerprints', 'pgp_fingerprint', 'backup'];
   const rows = toSortedRows(response.data).filter(([name, value]) => !hidden.includes(name) && value !== '');
   terminal.print(`${keys.join('')}${keys.length === 0 ? '' : '\n'}${formatTable(rows)}`);
-}
-
-function getStrings(data: JsonObject, name: string): readonly string[] {
-  const value = data[name];
-  return Array.isArray(value) ? value.map(String) : [];
 }

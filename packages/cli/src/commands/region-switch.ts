@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { tryParseDuration } from '@lockstep/contract/duration';
+import { getStringArrayField } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
@@ -35,7 +36,8 @@ export function buildSwitchCommand(connect: SessionFactory): Command {
       const { warning = '' } = response.data ?? {};
       if (warning !== '') terminal.printError(`Warning: ${formatValue(warning)}.\n`);
       if (isDryRun) return printDryRun(session, region, response);
-      for (const problem of listStrings(response.data ?? {}, 'problems')) terminal.printError(`Warning: ${problem}.\n`);
+      for (const problem of getStringArrayField(response.data ?? {}, 'problems'))
+        terminal.printError(`Warning: ${problem}.\n`);
       const { body } = await waitForSwitch(session, region, deadlineMs);
       terminal.print(format === 'json' ? formatJson(body) : `Success! The primary is ${region}.\n`);
     });
@@ -87,14 +89,9 @@ function describePlan(region: string, data: JsonObject): string {
   if (data['allowed'] === false) return `The switch would be refused: ${formatValue(data['blocked_reason'])}.\n`;
   if (data['is_needed'] === false) return `The primary is already ${region}.\n`;
   return [
-    `Voters now:     ${listStrings(data, 'voters').join(', ')}`,
-    `Ready to vote:  ${listStrings(data, 'ready_members').join(', ')}`,
-    ...listStrings(data, 'problems').map((problem) => `Not ready:      ${problem}`),
+    `Voters now:     ${getStringArrayField(data, 'voters').join(', ')}`,
+    `Ready to vote:  ${getStringArrayField(data, 'ready_members').join(', ')}`,
+    ...getStringArrayField(data, 'problems').map((problem) => `Not ready:      ${problem}`),
     `\nThe switch to ${region} can start. Nothing was changed.\n`,
   ].join('\n');
-}
-
-function listStrings(data: JsonObject, name: string): readonly string[] {
-  const list = data[name];
-  return Array.isArray(list) ? list.map(String) : [];
 }

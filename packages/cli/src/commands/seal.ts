@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
@@ -165,23 +165,18 @@ function buildPgpFields({ pgpKeys, recoveryPgpKeys, rootTokenPgpKey }: InitOptio
   };
 }
 
-function getStrings(response: NodeResponse, name: string): readonly string[] {
-  const value = response.data?.[name];
-  return Array.isArray(value) ? value.map(String) : [];
-}
-
 /** Builds the JSON output in the format of `vault operator init`, for existing scripts. */
 function initJson(response: NodeResponse, options: InitOptions): JsonObject {
   return {
-    unseal_keys_b64: getStrings(response, 'keys_base64'),
-    unseal_keys_hex: getStrings(response, 'keys'),
+    unseal_keys_b64: getStringArrayField(response.data, 'keys_base64'),
+    unseal_keys_hex: getStringArrayField(response.data, 'keys'),
     unseal_shares: options.keyShares,
     unseal_threshold: options.keyThreshold,
     ...(response.data?.['recovery_keys'] === undefined
       ? {}
       : {
-          recovery_keys_b64: getStrings(response, 'recovery_keys_base64'),
-          recovery_keys_hex: getStrings(response, 'recovery_keys'),
+          recovery_keys_b64: getStringArrayField(response.data, 'recovery_keys_base64'),
+          recovery_keys_hex: getStringArrayField(response.data, 'recovery_keys'),
           recovery_keys_shares: options.recoveryShares,
           recovery_keys_threshold: options.recoveryThreshold,
         }),
@@ -190,7 +185,9 @@ function initJson(response: NodeResponse, options: InitOptions): JsonObject {
 }
 
 function formatRecoveryKeys(response: NodeResponse, { recoveryShares, recoveryThreshold }: InitOptions): string {
-  const keys = getStrings(response, 'recovery_keys_base64').map((key, at) => `Recovery Key ${at + 1}: ${key}`);
+  const keys = getStringArrayField(response.data, 'recovery_keys_base64').map(
+    (key, at) => `Recovery Key ${at + 1}: ${key}`,
+  );
   return `${keys.join('\n')}
 
 Initial Root Token: ${formatValue(response.data?.['root_token'])}
@@ -202,7 +199,7 @@ person now.
 }
 
 function formatUnsealKeys(response: NodeResponse, { keyShares, keyThreshold }: InitOptions): string {
-  const keys = getStrings(response, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}`);
+  const keys = getStringArrayField(response.data, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}`);
   return `${keys.join('\n')}
 
 Initial Root Token: ${formatValue(response.data?.['root_token'])}
@@ -284,7 +281,7 @@ function sealAdd(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const shares = { secret_shares: options.keyShares, secret_threshold: options.keyThreshold };
       const response = await api.call('write', `sys/seals/${name}`, name === 'shamir' ? shares : {});
-      const keys = getStrings(response, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}\n`);
+      const keys = getStringArrayField(response.data, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}\n`);
       if (format !== 'json' && keys.length > 0) terminal.print(keys.join(''));
       else printResponse(terminal, response, { format, done: `Success! ${name} can now unseal the cluster.` });
     });

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
+import { getObjectArrayField, getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { formatPrintable, formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';
@@ -17,13 +17,13 @@ const snapshotAgeMsMax = 26 * hourMs;
  * @param now - The time at which the response arrived.
  */
 export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly DoctorFinding[] {
-  const [nodes, failed] = [listObjects(diagnostics, 'nodes'), listObjects(diagnostics, 'failed_nodes')];
+  const [nodes, failed] = [getObjectArrayField(diagnostics, 'nodes'), getObjectArrayField(diagnostics, 'failed_nodes')];
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
     ...nodes.flatMap(diagnoseJobs),
     ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
     ...diagnoseClusterTime(getObjectField(diagnostics, 'time')),
-    ...listObjects(diagnostics, 'backpressure').map(({ kind, mount }) =>
+    ...getObjectArrayField(diagnostics, 'backpressure').map(({ kind, mount }) =>
       createWarningFinding(
         `backpressure limits new ${formatValue(kind)} of ${formatValue(mount)}, because the removal of expired ones is behind`,
         'see "Expiry backlog" in docs/operations/monitoring.md',
@@ -35,23 +35,19 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
 
 /** Returns the expiry of each node's listener certificates, in milliseconds since the Unix epoch. */
 export function listCertificateExpiries(diagnostics: JsonObject): readonly number[] {
-  return listObjects(diagnostics, 'nodes').flatMap(listExpiries);
+  return getObjectArrayField(diagnostics, 'nodes').flatMap(listExpiries);
 }
 
 function listExpiries(node: JsonObject): readonly number[] {
-  return listObjects(node, 'certificates').map(({ expires }) => Date.parse(formatValue(expires)));
+  return getObjectArrayField(node, 'certificates').map(({ expires }) => Date.parse(formatValue(expires)));
 }
 
 /** Returns the time from which all of a node's certificates are valid. */
 function findLatestStart(node: JsonObject): Date | undefined {
-  const starts = listObjects(node, 'certificates').flatMap(({ not_before: time }) =>
+  const starts = getObjectArrayField(node, 'certificates').flatMap(({ not_before: time }) =>
     typeof time === 'string' ? Date.parse(time) : [],
   );
   return starts.length === 0 ? undefined : new Date(Math.max(...starts));
-}
-
-function listObjects(parent: JsonObject | undefined, field: string): readonly JsonObject[] {
-  return [parent?.[field]].flat().filter(isJsonObject);
 }
 
 function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
@@ -77,7 +73,7 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
   );
   return [
     ...diagnoseNode(probe, now),
-    ...listObjects(node, 'certificates')
+    ...getObjectArrayField(node, 'certificates')
       .filter(({ reload_error: error }) => error !== '')
       .map(({ transport, reload_error: error }) =>
         createProblemFinding(
@@ -92,7 +88,7 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
         'see "Errors" in docs/operations/external-keys.md',
       ),
     ),
-    ...listObjects(getObjectField(node, 'seals'), 'seals')
+    ...getObjectArrayField(getObjectField(node, 'seals'), 'seals')
       .filter((seal) => seal['on_this_node'] === false)
       .map((seal) =>
         createWarningFinding(
@@ -104,7 +100,7 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
 }
 
 function diagnoseJobs(node: JsonObject): readonly DoctorFinding[] {
-  return listObjects(node, 'failing_jobs').map(({ job, error }) =>
+  return getObjectArrayField(node, 'failing_jobs').map(({ job, error }) =>
     createProblemFinding(
       formatPrintable(`${formatValue(job)} keeps failing on ${formatValue(node['name'])}: ${formatValue(error)}`),
       'see "Failing background jobs" in docs/operations/monitoring.md',

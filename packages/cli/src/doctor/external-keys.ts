@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
+import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable, formatValue } from '../output.ts';
 import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
@@ -9,8 +9,8 @@ import { readAndDiagnose } from './read-and-diagnose.ts';
 export async function checkExternalKeys(api: ApiClient): Promise<readonly DoctorFinding[]> {
   const request = { path: 'sys/external-keys/health', subject: 'signing with external keys' };
   return await readAndDiagnose(api, request, ({ data = {} }) => [
-    ...listObjects(data, 'keys').flatMap((key) => diagnoseKey(key, getStringArrayField(data, 'nodes'))),
-    ...listObjects(data, 'failed_nodes').map(({ name, error }) =>
+    ...getObjectArrayField(data, 'keys').flatMap((key) => diagnoseKey(key, getStringArrayField(data, 'nodes'))),
+    ...getObjectArrayField(data, 'failed_nodes').map(({ name, error }) =>
       createWarningFinding(
         `${formatValue(name)} was not asked to sign with the external keys: ${formatValue(error)}`,
         'run lockstep doctor again when the node serves requests',
@@ -20,7 +20,7 @@ export async function checkExternalKeys(api: ApiClient): Promise<readonly Doctor
 }
 
 function diagnoseKey(key: JsonObject, nodes: readonly string[]): readonly DoctorFinding[] {
-  const errors = listObjects(key, 'errors');
+  const errors = getObjectArrayField(key, 'errors');
   if (errors.length === 0)
     return nodes.length === 0
       ? []
@@ -33,8 +33,4 @@ function diagnoseKey(key: JsonObject, nodes: readonly string[]): readonly Doctor
       'see "Errors" in docs/operations/external-keys.md',
     ),
   );
-}
-
-function listObjects(parent: JsonObject, field: string): readonly JsonObject[] {
-  return [parent[field]].flat().filter(isJsonObject);
 }

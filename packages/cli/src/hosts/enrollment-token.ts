@@ -1,5 +1,6 @@
 // The token that `host invite` prints and `agent enroll` reads. It is a secret, so no error repeats it.
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { createLocalError } from '../failure.ts';
 
 export interface EnrollmentToken {
@@ -42,12 +43,7 @@ export function decodeEnrollmentToken(text: string): EnrollmentToken {
 }
 
 function parsePayload(text: string): { readonly [name: string]: unknown } {
-  try {
-    const fields: unknown = JSON.parse(Buffer.from(text, 'base64url').toString());
-    return isObject(fields) ? fields : {};
-  } catch {
-    return {};
-  }
+  return tryParseJsonObject(Buffer.from(text, 'base64url').toString()) ?? {};
 }
 
 function parseTrust(raw: unknown): TokenTrust | undefined {

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { isObject } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { pluginMessageLengthMax } from '../limits.ts';
 
 export type PluginMessage = { readonly [name: string]: unknown };
@@ -24,20 +24,11 @@ export function readMessages(
     rest = lines.pop() ?? '';
     if (rest.length > pluginMessageLengthMax) return fail('a message is too long');
     for (const line of lines) {
-      const message = parseMessage(line);
+      const message = tryParseJsonObject(line);
       if (message === undefined) return fail('a message is not a JSON object');
       onMessage(message);
     }
   };
   stream.setEncoding('utf8');
   stream.on('data', onData);
-}
-
-function parseMessage(line: string): PluginMessage | undefined {
-  try {
-    const message: unknown = JSON.parse(line);
-    return isObject(message) ? message : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -2,6 +2,7 @@
 import { createHash, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJson } from '@lockstep/contract/json';
 import { rsaBitsMax, rsaBitsMin } from '@lockstep/x509/limits';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, flattenedVerify } from 'jose';
@@ -81,13 +82,9 @@ export function parseJwsPayload({ payload }: Pick<JwsRequestBody, 'payload'>): J
 
 export function decodeJsonPart(field: string, encoded: string): Json {
   const text = decodeBase64Url(field, encoded).toString('utf8');
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : malformed(`${field} must be an object`);
-  } catch (cause) {
-    if (cause instanceof AcmeProblem) throw cause;
-    return malformed(`${field} is not JSON`);
-  }
+  const value = tryParseJson(text);
+  if (value === undefined) return malformed(`${field} is not JSON`);
+  return isObject(value) ? value : malformed(`${field} must be an object`);
 }
 
 export function decodeBase64Url(field: string, encoded: unknown): Buffer {

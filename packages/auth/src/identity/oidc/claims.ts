@@ -1,8 +1,7 @@
 import { resolveClaimPlaceholder } from '@lockstep/contract/claim-placeholder';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { isObject } from '@lockstep/contract/fields';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, tryParseJsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 
 /** Claims that a template must not set. */
@@ -40,11 +39,7 @@ export function renderClaims(
 }
 
 function parseClaims(text: string): JsonObject {
-  try {
-    const claims: unknown = JSON.parse(text);
-    if (isObject(claims)) return claims as JsonObject;
-  } catch {
-    // Invalid JSON is reported by the error below.
-  }
+  const claims = tryParseJsonObject(text);
+  if (claims !== undefined) return claims;
   throw fieldError('template', 'must be a JSON object in which each {{…}} placeholder is a complete value');
 }

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isObject } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import { joinTokenAddressesMax, joinSecretBytes, joinTokenLengthMax } from './limits.ts';
 
@@ -55,13 +55,7 @@ export function decodeJoinToken(text: string): JoinToken {
 }
 
 function parsePayload(text: string): { readonly [name: string]: unknown } | undefined {
-  try {
-    const fields: unknown = JSON.parse(Buffer.from(text, 'base64url').toString());
-    return isObject(fields) ? fields : undefined;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return tryParseJsonObject(Buffer.from(text, 'base64url').toString());
 }
 
 /** Derives the key that members store to verify join proofs. The token's secret cannot be recovered from it. */

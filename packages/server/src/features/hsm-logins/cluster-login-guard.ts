@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@lockstep/contract/ids';
+import { tryParseJson } from '@lockstep/contract/json';
 import type { Consensus } from '@lockstep/core/port';
 import type { LoginAttempt, LoginGuard } from '@lockstep/pkcs11/login-guard';
 import { Pkcs11Error } from '@lockstep/pkcs11/protocol';
@@ -144,10 +145,5 @@ export class ClusterLoginGuard implements LoginGuard, Disposable {
 
 function parseMessage<T>(schema: z.ZodType<T>, data: Uint8Array): T | undefined {
   if (data.length > messageBytesMax) return undefined;
-  try {
-    return schema.safeParse(JSON.parse(Buffer.from(data).toString())).data;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  return schema.safeParse(tryParseJson(Buffer.from(data).toString())).data;
 }

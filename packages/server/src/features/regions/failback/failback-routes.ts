@@ -3,7 +3,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField, isObject, objectListField, parseFields, textField } from '@lockstep/contract/fields';
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, tryParseJson } from '@lockstep/contract/json';
 import type { EntryBody } from '@lockstep/contract/log.generated';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { transactionBytesMax } from '@lockstep/core/limits';
@@ -127,16 +127,8 @@ async function readEntries({ body }: ApiRequest): Promise<readonly SealedEntry[]
       throw new LockstepError('too-large', `the body must have at most ${failbackRequestBytesMax} bytes`);
     chunks.push(chunk);
   }
-  const parsed = parseJson(Buffer.concat(chunks).toString());
+  const parsed = tryParseJson(Buffer.concat(chunks).toString());
   if (!isObject(parsed))
     throw new LockstepError('invalid-input', 'the body must be a JSON object: use lockstep region failback');
   return parseFields(bodyFields, parsed).values.entries;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
