@@ -132,3 +132,8 @@ export const assertionPrefix = 'invariant broken: ';
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new Error(`${assertionPrefix}${message}`);
 }
+
+/** Reports whether a file system call failed because its path does not exist. */
+export function isMissingFileError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+}

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { z } from 'zod';
 
 /**
@@ -143,8 +143,4 @@ export function readReferencedFile(configFile: string, relativePath: string, key
       { isMissingInput: isMissingFileError(cause) },
     );
   }
-}
-
-export function isMissingFileError(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }

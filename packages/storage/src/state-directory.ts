@@ -1,9 +1,10 @@
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import { scanLevelDb } from '@lockstep/core/log/scan-leveldb';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Level } from 'level';
 import {
@@ -247,7 +248,7 @@ export async function syncWriteAheadLogFiles(path: string): Promise<void> {
       await syncPath(join(path, name));
     } catch (cause) {
       // A missing log file is fine: LevelDB deletes one only after syncing its contents to a table file.
-      if (!isMissing(cause)) throw cause;
+      if (!isMissingFileError(cause)) throw cause;
     }
   }
   await syncPath(path);
@@ -264,7 +265,7 @@ async function consumeCleanShutdownMarker(directory: string): Promise<boolean> {
   try {
     await rm(join(directory, closedName));
   } catch (cause) {
-    if (isMissing(cause)) return false;
+    if (isMissingFileError(cause)) return false;
     throw cause;
   }
   await syncPath(directory);
@@ -276,15 +277,6 @@ export async function syncDatabase(path: string): Promise<void> {
   for (const name of await readdir(path)) await syncPath(join(path, name));
   await syncPath(path);
   await syncPath(dirname(path));
-}
-
-export async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }
 
 /** Returns the metadata of a state with no applied entries. */
@@ -369,7 +361,7 @@ async function readPointer(directory: string): Promise<number | undefined> {
   try {
     content = await readFile(join(directory, pointerName), 'utf8');
   } catch (cause) {
-    if (isMissing(cause)) return undefined;
+    if (isMissingFileError(cause)) return undefined;
     throw new LockstepError('failed-precondition', `state: ${join(directory, pointerName)} can't be read`, { cause });
   }
   const number = Number(/^state-([1-9]\d{0,14})\n$/.exec(content)?.[1]);
@@ -397,8 +389,4 @@ async function removeStaleDatabases(directory: string, current: number): Promise
 async function listDatabaseNumbers(directory: string): Promise<readonly number[]> {
   const names = await readdir(directory);
   return names.flatMap((name) => (/^state-[1-9]\d{0,14}$/.test(name) ? [Number(name.slice('state-'.length))] : []));
-}
-
-function isMissing(cause: unknown): boolean {
-  return cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
 }

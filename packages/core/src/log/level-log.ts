@@ -31,7 +31,7 @@ import type { LogSizeIndex } from './log-sizes.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 import { type SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { syncPath } from './sync-path.ts';
 
 export interface LevelLogOptions {
   /** Directory used only by this log. It is created if missing. */
@@ -202,8 +202,8 @@ async function formatLog(
     .put(logMetadataStorageKey, encodeLogMeta(meta))
     .put(hardStateStorageKey, encodeHardState(hardState));
   await batch.write({ sync: true });
-  await syncDirectory(directory);
-  await syncDirectory(dirname(directory));
+  await syncPath(directory);
+  await syncPath(dirname(directory));
   return { meta, hardState };
 }
 

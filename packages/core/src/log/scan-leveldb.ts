@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
 import { listLiveTables } from './leveldb-manifest.ts';
 import { writeAheadLogBytesMax } from './limits.ts';
@@ -92,7 +92,7 @@ async function readCurrentManifestName(directory: string, names: readonly string
       throw new LockstepError('corrupt', `${join(directory, name)} is gone, which ${file} names`);
     return name;
   } catch (cause) {
-    if (isMissing(cause)) return undefined;
+    if (isMissingFileError(cause)) return undefined;
     throw cause;
   }
 }
@@ -246,13 +246,9 @@ async function listFiles(directory: string): Promise<readonly string[]> {
   try {
     return await readdir(directory);
   } catch (cause) {
-    if (isMissing(cause)) return [];
+    if (isMissingFileError(cause)) return [];
     throw new LockstepError('failed-precondition', `directory ${directory} can't be read`, { cause });
   }
-}
-
-function isMissing(cause: unknown): boolean {
-  return cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
 }
 
 function byNumber(a: string, b: string): number {

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { crc32c, unmaskCrc } from './crc32c.ts';
 import { levelDbTableBytesMax } from './limits.ts';
 import { LevelDbFieldReader } from './leveldb-manifest.ts';
@@ -59,8 +59,7 @@ async function readTable(file: string): Promise<Buffer> {
   try {
     return await readFile(file);
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT')
-      throw createTableError(file, 'it is missing');
+    if (isMissingFileError(cause)) throw createTableError(file, 'it is missing');
     throw cause;
   }
 }

@@ -2,9 +2,10 @@ import { constants } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { isMissingFileError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { createCorruptionError } from './log-records.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { syncPath } from './sync-path.ts';
 
 /**
  * The term, vote and last log index that are known to be synced to disk. A log recovered after a crash must be at least
@@ -69,7 +70,7 @@ export class SyncedLogStateFile {
     await marker.write(mark);
     await file.sync();
     await rename(temporaryPath, join(directory, syncedLogStateFileName));
-    await syncDirectory(directory);
+    await syncPath(directory);
     return marker;
   }
 
@@ -97,7 +98,7 @@ async function openIfExists(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, constants.O_RDWR | constants.O_DSYNC);
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
+    if (isMissingFileError(cause)) return undefined;
     throw cause;
   }
 }

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isMissingFileError } from '@lockstep/contract/errors';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
-import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import type { DiskBudget, DiskReservation } from '@lockstep/storage/disk-budget';
 import type { Logger } from '../telemetry/log.ts';
 import { ballastFileChunkBytes, freeSpaceToBallastSizeRatioMin } from './limits.ts';
@@ -67,7 +68,7 @@ export class BallastFile {
     } finally {
       await rm(tempPath, { force: true });
     }
-    await syncDirectory(this.#directory);
+    await syncPath(this.#directory);
     this.#log.info('ballast-created', { file: path, bytes: this.#bytes });
   }
 
@@ -90,7 +91,7 @@ async function fileExists(path: string): Promise<boolean> {
     await stat(path);
     return true;
   } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return false;
+    if (isMissingFileError(cause)) return false;
     throw cause;
   }
 }

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
 import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
@@ -170,5 +170,5 @@ async function writeIdentityFile(path: string, text: string): Promise<void> {
     await file.close();
   }
   await rename(temporaryPath, join(path, identityFileName));
-  await syncDirectory(path);
+  await syncPath(path);
 }

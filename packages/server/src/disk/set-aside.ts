@@ -3,7 +3,7 @@ import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import { peerLogPositionFileName } from './high-water-mark-file.ts';
 import { quarantineFileName } from './quarantine-file.ts';
 import { unsavedUsesFileName } from './unsaved-uses-file.ts';
@@ -49,9 +49,9 @@ export async function setAsideNodeData(dataDirectory: string, node: NodeId): Pro
   await mkdir(partial, { recursive: true, mode: 0o700 });
   for (const name of nodeFileNames)
     if (existsSync(join(dataDirectory, name))) await rename(join(dataDirectory, name), join(partial, name));
-  await syncDirectory(partial);
-  await syncDirectory(dataDirectory);
+  await syncPath(partial);
+  await syncPath(dataDirectory);
   await rename(partial, target);
-  await syncDirectory(parent);
+  await syncPath(parent);
   return target;
 }

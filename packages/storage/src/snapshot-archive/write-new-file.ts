@@ -1,6 +1,7 @@
 import { access, type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
+import { syncPath } from '@lockstep/core/log/sync-path';
 
 export const partialFileSuffix = '.part';
 
@@ -18,7 +19,7 @@ export async function writeNewFileAtomically(file: string, fill: (sink: ChunkSin
   try {
     await writeSynced(target, fill);
     await rename(part, file);
-    await syncFolder(dirname(file));
+    await syncPath(dirname(file));
   } catch (error) {
     await rm(part, { force: true });
     throw error;
@@ -51,15 +52,6 @@ async function openNew(file: string): Promise<FileHandle> {
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
     throw new LockstepError('failed-precondition', `can't write ${file}: ${code}`, { cause });
-  }
-}
-
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import type { DynamicMembershipConfig } from '../config/config.ts';
 import { setAsideFolderName } from '../../disk/set-aside.ts';
 import type { Logger } from '../../telemetry/log.ts';
@@ -95,7 +95,7 @@ function requireUnusedDirectory(dataDirectory: string): void {
   try {
     names = readdirSync(dataDirectory);
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
+    if (!isMissingFileError(error)) throw error;
   }
   // A directory whose data was set aside keeps the files that belong to no node id.
   if (names.includes(setAsideFolderName) && !names.includes('log')) return;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import type { MemberConfig, TlsFiles } from '../config/config.ts';
 
 // Files in `<data_dir>/identity`:
@@ -119,7 +119,7 @@ export class NodeIdentityStore {
       await file.close();
     }
     await rename(tempPath, join(this.path, name));
-    await syncDirectory(this.path);
+    await syncPath(this.path);
   }
 
   async deleteCaKey(): Promise<void> {

@@ -1,7 +1,7 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { readStaticKey } from '@lockstep/seal/static/static-seal';
-import { type ConfigProblem, isMissingFileError, listSchemaProblems } from '../../config-reader.ts';
+import { type ConfigProblem, listSchemaProblems } from '../../config-reader.ts';
 import { type ConfigParseOptions, createSealsSchema } from '../../features/seals/seal-config.ts';
 import {
   createDevModeAndDataDirSchema,
