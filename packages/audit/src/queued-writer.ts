@@ -17,7 +17,7 @@ export interface QueuedWriterOptions {
   readonly nowMs?: () => number;
 }
 
-interface PendingLine {
+export interface PendingLine {
   readonly text: string;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { WireError } from '@lockstep/contract/wire';
+import { type Codec, WireError } from '@lockstep/contract/wire';
 import {
   appliedIndexCodec,
   controlRecordCodec,
@@ -39,20 +39,15 @@ export interface LastRestoreRecord {
   readonly timeOffsetMs: number;
 }
 
-interface RecordCodec<T> {
-  readonly encode: (value: T) => Buffer;
-  readonly decode: (stored: Uint8Array) => T;
-}
+export const identityRecordCodec: Codec<StateIdentity> = withChecksum('identity', stateIdentityCodec);
 
-export const identityRecordCodec: RecordCodec<StateIdentity> = withChecksum('identity', stateIdentityCodec);
-
-export const appliedIndexRecordCodec: RecordCodec<LogIndex> = {
+export const appliedIndexRecordCodec: Codec<LogIndex> = {
   encode: (index) => appliedCodec.encode({ index }),
   decode: (stored) => LogIndex(appliedCodec.decode(stored).index),
 };
 const appliedCodec = withChecksum('applied index', appliedIndexCodec);
 
-export const sealConfigRecordCodec: RecordCodec<SealConfigRecord> = {
+export const sealConfigRecordCodec: Codec<SealConfigRecord> = {
   encode: (record) => controlCodec.encode(record),
   decode: (stored) => {
     const { index, data } = controlCodec.decode(stored);
@@ -61,7 +56,7 @@ export const sealConfigRecordCodec: RecordCodec<SealConfigRecord> = {
 };
 const controlCodec = withChecksum('control record', controlRecordCodec);
 
-export const lastRestoreRecordCodec: RecordCodec<LastRestoreRecord> = {
+export const lastRestoreRecordCodec: Codec<LastRestoreRecord> = {
   encode: (record) => checkedRestoredCodec.encode(record),
   decode: (stored) => toLastRestoreRecord(checkedRestoredCodec.decode(stored)),
 };
@@ -71,7 +66,7 @@ export function toLastRestoreRecord(wire: RestoredWire): LastRestoreRecord {
   return { ...wire, index: LogIndex(wire.index) };
 }
 
-export const installedSnapshotRecordCodec: RecordCodec<SnapshotMeta> = {
+export const installedSnapshotRecordCodec: Codec<SnapshotMeta> = {
   encode: ({ id, index, term, membership: { memberList, ...membership } }) => {
     const encodedMemberList = memberList === undefined ? new Uint8Array(0) : encodeMemberList(memberList);
     return installedCodec.encode({ id, index, term, ...membership, roster: encodedMemberList });
@@ -95,12 +90,12 @@ const installedCodec = withChecksum('installed snapshot', installedSnapshotCodec
  * Codec for the state digest and its log index. The digest is stale if that index differs from the applied index. This
  * happens after running an older Lockstep version, which applies entries without updating the digest.
  */
-export const digestRecordCodec: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = withChecksum(
+export const digestRecordCodec: Codec<{ readonly digest: Uint8Array; readonly index: number }> = withChecksum(
   'digest',
   stateDigestCodec,
 );
 
-function withChecksum<T>(name: string, codec: RecordCodec<T>): RecordCodec<T> {
+function withChecksum<T>(name: string, codec: Codec<T>): Codec<T> {
   const corruptRecordError = (cause?: unknown): LockstepError =>
     new LockstepError('corrupt', `state: the ${name} record is corrupt`, { cause });
   return {

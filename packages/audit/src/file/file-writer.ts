@@ -3,6 +3,7 @@ import { constants, type FileHandle, open } from 'node:fs/promises';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
 import { auditFileExistsCheckIntervalMs, fileDeviceQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
+import type { PendingLine } from '../queued-writer.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
 export interface FileWriterOptions {
@@ -42,12 +43,6 @@ interface OpenFile {
   bytes: number;
   /** Whether the file ends in a partial line left by a power failure. If so, the next write starts with a newline. */
   endsMidLine: boolean;
-}
-
-interface PendingLine {
-  readonly text: string;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
 }
 
 /** Appends to a file, batching the lines that arrive in one event loop iteration or during a write. */

@@ -1,5 +1,6 @@
 import type { AuditTrailReport } from '@lockstep/audit/verify-trail';
 import type { Command } from 'commander';
+import { formatCount } from '../access/report-text.ts';
 import { command, connectToRootNamespace, type SessionFactory } from '../command.ts';
 import { remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -79,8 +80,4 @@ function formatReport({ lines, runs, of: origin, startsAt, problems, problemCoun
   const start =
     startsAt === undefined ? '' : `lines before ${startsAt} are not in these files, and were not verified\n`;
   return `${found}${more}${start}${formatCount(lines, 'line')}, ${formatCount(runs.length, 'run')} of ${source}${declared}, ${formatCount(problemCount, 'problem')}\n`;
-}
-
-function formatCount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -124,7 +124,7 @@ function parseTimeBound(call: Call, field: string, text: string): number {
   return Math.floor((isTime ? parseTime(field, text) : call.now + parseDuration(field, text) * 1000) / 1000);
 }
 
-function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
+export function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
   const stored = state.get(certificateStorageKey(serial));
   return stored === undefined ? undefined : certificateCodec.decode(stored);
 }

@@ -3,9 +3,9 @@ import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatSerial } from '@lockstep/x509/serials';
 import { truncateText } from '@lockstep/contract/truncate-text';
+import { findCertificate } from '../certificates/inventory.ts';
 import { formatIsoTime } from '../iso-time.ts';
-import { certificateStorageKey } from '../keys.ts';
-import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
+import type { Certificate, PkiFact } from '../facts.generated.ts';
 import { eventNameLengthMax } from '../limits.ts';
 
 /** Adds a `pki/revoke` event for each certificate that the handler revokes, unless it is revoked already. */
@@ -34,11 +34,6 @@ export function buildExpiryEvents(state: ReadableState, serial: string): readonl
   if (stored === undefined || stored.revokedAtMs !== undefined) return [];
   const event = buildEvent('pki/certificate-expiring', serial, stored);
   return [{ ...event, metadata: { ...event.metadata, modified: 'false' } }];
-}
-
-function findCertificate(state: ReadableState, serial: string): Certificate | undefined {
-  const stored = state.get(certificateStorageKey(serial));
-  return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 
 function buildEvent(
