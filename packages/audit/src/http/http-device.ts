@@ -1,5 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
+import { tryParseJson } from '@lockstep/contract/json';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
@@ -49,12 +50,7 @@ function parseHeaders(json: string): HttpHeaders {
   const refuse = (): never => {
     throw fieldError('headers', 'must be JSON such as {"X-Name": ["value"]}');
   };
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(json);
-  } catch {
-    return refuse();
-  }
+  const parsed = tryParseJson(json);
   if (!isObject(parsed)) return refuse();
   return Object.fromEntries(
     Object.entries(parsed).map(([name, value]) => {

@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isObject } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import type { JwtConfig } from './facts.generated.ts';
@@ -90,12 +90,7 @@ async function readBody(response: Response): Promise<ResponseBody | undefined> {
     response.headers.get('content-type') ?? '',
   );
   if (mayBeForm && /^\w+=/.test(text)) return Object.fromEntries(new URLSearchParams(text));
-  try {
-    const json: unknown = JSON.parse(text);
-    return isObject(json) ? json : undefined;
-  } catch {
-    return undefined;
-  }
+  return tryParseJsonObject(text);
 }
 
 /** Returns the trust settings for every request to the provider. */

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJson } from '@lockstep/contract/json';
 import { truncateText } from '@lockstep/contract/truncate-text';
 import { stderrLineLengthMax, stderrLinesMax } from '../limits.ts';
 
@@ -35,13 +36,9 @@ export class StderrTail {
 /** Extracts the message from a JSON log line. Entries below warning level yield an empty string. */
 function extractMessage(line: string): string {
   if (!line.startsWith('{')) return line;
-  try {
-    const entry: unknown = JSON.parse(line);
-    if (!isObject(entry)) return line;
-    const { '@level': level, '@message': text, error } = entry;
-    if (level === 'trace' || level === 'debug' || level === 'info') return '';
-    return [text, error].filter((part) => typeof part === 'string').join(': ');
-  } catch {
-    return line;
-  }
+  const entry = tryParseJson(line);
+  if (!isObject(entry)) return line;
+  const { '@level': level, '@message': text, error } = entry;
+  if (level === 'trace' || level === 'debug' || level === 'info') return '';
+  return [text, error].filter((part) => typeof part === 'string').join(': ');
 }

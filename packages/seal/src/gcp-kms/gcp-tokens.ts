@@ -1,6 +1,7 @@
 import assert from 'node:assert';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { tryParseJson } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
 import type * as GoogleAuth from 'google-auth-library';
 import { requestJson, requireStringField } from '../request-json.ts';
@@ -17,12 +18,7 @@ export function readGcpCredentials(text: string): GcpAccount {
   const refuse = (): never => {
     throw new LockstepError('invalid-input', "Google's credentials must be the JSON key of a service account");
   };
-  let found: unknown;
-  try {
-    found = JSON.parse(text);
-  } catch {
-    return refuse();
-  }
+  const found = tryParseJson(text);
   if (!isObject(found) || found['type'] !== 'service_account') return refuse();
   const { client_email: email, private_key: key, token_uri: uri = 'https://oauth2.googleapis.com/token' } = found;
   if (typeof email !== 'string' || typeof key !== 'string' || typeof uri !== 'string') return refuse();
