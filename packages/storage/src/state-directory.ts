@@ -4,7 +4,7 @@ import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import { scanLevelDb } from '@lockstep/core/log/scan-leveldb';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { replaceFileDurably, syncPath } from '@lockstep/core/log/sync-path';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Level } from 'level';
 import {
@@ -140,16 +140,7 @@ export async function measureStateBytes(directory: string): Promise<number> {
 
 /** Makes database `number` the active one by atomically and durably replacing the pointer file. */
 export async function setCurrentDatabase(directory: string, number: number): Promise<void> {
-  const temporary = join(directory, `${pointerName}.new`);
-  const file = await open(temporary, 'w', 0o600);
-  try {
-    await file.writeFile(`state-${number}\n`);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(temporary, join(directory, pointerName));
-  await syncPath(directory);
+  await replaceFileDurably(join(directory, pointerName), `state-${number}\n`);
 }
 
 export async function openDatabase(path: string, { isShared = false }: DatabaseSharing = {}): Promise<StateDatabase> {

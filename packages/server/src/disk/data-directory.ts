@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { mkdir, open, rename } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { replaceFileDurably } from '@lockstep/core/log/sync-path';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
 import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
@@ -124,7 +124,8 @@ export class DataDirectory {
     if (this.#stamp !== undefined && this.#stamp !== expected)
       throw this.#incompleteError('its log belongs to another disk');
     for (const folder of this.#stampDirectories)
-      if (!existsSync(join(folder, identityFileName))) await writeIdentityFile(folder, expected);
+      if (!existsSync(join(folder, identityFileName)))
+        await replaceFileDurably(join(folder, identityFileName), expected);
   }
 
   #incompleteError(reason: string): LockstepError {
@@ -157,18 +158,4 @@ function parseIdentityFile(stamp: string, path: string): LogIdentity {
       return { clusterId, node: NodeId(node), incarnation };
   }
   throw new LockstepError('corrupt', `${join(path, identityFileName)} does not identify the node that owns this disk`);
-}
-
-/** Writes the `NODE` identity file atomically and durably. */
-async function writeIdentityFile(path: string, text: string): Promise<void> {
-  const temporaryPath = join(path, `${identityFileName}.new`);
-  const file = await open(temporaryPath, 'w', 0o600);
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(temporaryPath, join(path, identityFileName));
-  await syncPath(path);
 }

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { replaceFileDurably } from '@lockstep/core/log/sync-path';
 import type { MemberConfig, TlsFiles } from '../config/config.ts';
 
 // Files in `<data_dir>/identity`:
@@ -110,16 +110,7 @@ export class NodeIdentityStore {
   /** Writes a file atomically and durably. */
   async write(name: string, text: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
-    const tempPath = join(this.path, `${name}.new`);
-    const file = await open(tempPath, 'w', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(tempPath, join(this.path, name));
-    await syncPath(this.path);
+    await replaceFileDurably(join(this.path, name), text);
   }
 
   async deleteCaKey(): Promise<void> {
