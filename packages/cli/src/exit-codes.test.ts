@@ -1,10 +1,11 @@
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
-import { type HttpListener, startHttpListener } from '@lockstep/server/listeners/http/http-server';
+import { startHttpListener } from '@lockstep/server/listeners/http/http-server';
+import type { Listener } from '@lockstep/server/listeners/listener';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from './program.ts';
 
 // Uses the real HTTP listener with a handler that returns each error code in turn.
-let listener: HttpListener;
+let listener: Listener;
 let code: ErrorCode;
 beforeAll(async () => {
   listener = await startHttpListener({

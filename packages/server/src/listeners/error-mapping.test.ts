@@ -3,13 +3,14 @@ import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, RejectedRequest } from '../request/api-request.ts';
-import { type GrpcListener, startGrpcListener } from './grpc/grpc-server.ts';
+import { startGrpcListener } from './grpc/grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './grpc/protos.ts';
-import { type HttpListener, startHttpListener } from './http/http-server.ts';
+import { startHttpListener } from './http/http-server.ts';
+import type { Listener } from './listener.ts';
 
 // Checks that the HTTP and gRPC listeners report each handler error equivalently.
-let http: HttpListener;
-let grpc: GrpcListener;
+let http: Listener;
+let grpc: Listener;
 let client: Client;
 let nextResponse: ApiResponse;
 

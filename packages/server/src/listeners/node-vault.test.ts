@@ -1,11 +1,12 @@
 import vault from 'node-vault';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
-import { type HttpListener, startHttpListener } from './http/http-server.ts';
+import { startHttpListener } from './http/http-server.ts';
+import type { Listener } from './listener.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
 // Tests the node-vault client against the HTTP listener over TLS, with a stub handler that stores one secret.
-let listener: HttpListener;
+let listener: Listener;
 let client: vault.client;
 let stored: { readonly [name: string]: unknown } | undefined;
 

@@ -3,8 +3,8 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type GrpcListener, startGrpcListener } from './grpc/grpc-server.ts';
-import { type HttpListener, startHttpListener } from './http/http-server.ts';
+import { startGrpcListener } from './grpc/grpc-server.ts';
+import { startHttpListener } from './http/http-server.ts';
 import {
   bodyChunksMax,
   healthWatchesMax,
@@ -13,6 +13,7 @@ import {
   unauthenticatedConnectionsMax,
   unauthenticatedInFlightBytesMax,
 } from './limits.ts';
+import type { Listener } from './listener.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 import type { TokenChecker } from './connection-tracker.ts';
 
@@ -38,7 +39,7 @@ const common: Omit<Parameters<typeof startHttpListener>[0], 'limits'> = {
   }),
 };
 
-async function startHttp(options: Partial<Parameters<typeof startHttpListener>[0]> = {}): Promise<HttpListener> {
+async function startHttp(options: Partial<Parameters<typeof startHttpListener>[0]> = {}): Promise<Listener> {
   // A timeout must not close a connection that a test expects a limit to close.
   const limits = { headersTimeoutMs: 3_600_000, requestTimeoutMs: 3_600_000, ...options.limits };
   const listener = await startHttpListener({ ...common, ...options, limits });
@@ -46,7 +47,7 @@ async function startHttp(options: Partial<Parameters<typeof startHttpListener>[0
   return listener;
 }
 
-async function startGrpc(unauthenticatedMax = unauthenticatedConnectionsMax): Promise<GrpcListener> {
+async function startGrpc(unauthenticatedMax = unauthenticatedConnectionsMax): Promise<Listener> {
   const listener = await startGrpcListener({
     ...common,
     unauthenticatedMax,

@@ -5,7 +5,8 @@ import { refuseLaterEpochs } from '../listeners/epoch-header.ts';
 import { startGrpcListener } from '../listeners/grpc/grpc-server.ts';
 import { HandshakeQueue } from '../listeners/handshake-queue.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
-import { type HttpListener, type HttpListenerOptions, startHttpListener } from '../listeners/http/http-server.ts';
+import { type HttpListenerOptions, startHttpListener } from '../listeners/http/http-server.ts';
+import type { Listener } from '../listeners/listener.ts';
 import type { PortSharing } from '../listeners/port-sharing.ts';
 import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
 import type { ListenerConfig, NodeConfig } from './config/config.ts';
@@ -33,8 +34,8 @@ export interface ApiListenerHooks {
 }
 
 export interface ApiListeners {
-  readonly http: Omit<HttpListener, 'close'>;
-  readonly grpc: Omit<HttpListener, 'close'>;
+  readonly http: Omit<Listener, 'close'>;
+  readonly grpc: Omit<Listener, 'close'>;
   /** Stops accepting connections, and waits for the requests in flight. */
   readonly close: () => Promise<void>;
 }

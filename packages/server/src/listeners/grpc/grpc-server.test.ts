@@ -3,13 +3,14 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { grpcSessionMegabytesMax, grpcStreamsMax } from '../limits.ts';
+import type { Listener } from '../listener.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
-import { type GrpcListener, startGrpcListener, buildGrpcServerOptions } from './grpc-server.ts';
+import { startGrpcListener, buildGrpcServerOptions } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';
 import { rpcTable } from './rpc-table.ts';
 
 const protos = loadProtos();
-let listener: GrpcListener;
+let listener: Listener;
 let client: Client;
 let lastRequest: ApiRequest | undefined;
 let handler: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>;

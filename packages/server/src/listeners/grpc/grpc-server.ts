@@ -28,9 +28,8 @@ import {
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
 import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/pipeline/5-respond/response-format.ts';
-import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
-import type { HandshakeQueue } from '../handshake-queue.ts';
-import type { PortSharing } from '../port-sharing.ts';
+import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import type { Listener, ListenerOptions } from '../listener.ts';
 import type { ClusterEpoch } from '../epoch-header.ts';
 import { withEpochMetadata } from './epoch-metadata.ts';
 import { toGrpcError } from './grpc-error.ts';
@@ -55,24 +54,7 @@ import { type RpcRoute, rpcTable } from './rpc-table.ts';
 import { createTypedRequestParser } from './typed-request.ts';
 import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
 
-export interface GrpcListenerOptions extends PortSharing {
-  readonly host: string;
-  /** Port to listen on. 0 selects a free port. */
-  readonly port: number;
-  /**
-   * PEM key and certificate. If omitted, the listener uses plaintext HTTP/2, which is allowed only in `dev` mode on
-   * loopback.
-   */
-  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
-  /** OpenSSL group list for the TLS key exchange. By default, the host's OpenSSL configuration selects the groups. */
-  readonly keyExchangeGroups?: string | undefined;
-  readonly proxy?: ProxyConfig | undefined;
-  readonly handle: RequestHandler;
-  readonly onRefused: RejectedRequestHandler;
-  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
-  readonly callers?: TokenChecker;
-  /** The thread's queue for TLS handshakes. If omitted, each starts at once. */
-  readonly handshakes?: HandshakeQueue;
+export interface GrpcListenerOptions extends ListenerOptions {
   /** Returns the status that the health service reports. */
   readonly isServing: () => boolean;
   /** If omitted, responses name no epoch. */
@@ -81,25 +63,12 @@ export interface GrpcListenerOptions extends PortSharing {
   readonly unauthenticatedMax?: number;
   readonly closeGraceMs?: number;
   readonly handshakeTimeoutMs?: number;
-  readonly newRequestId?: () => string;
   /** Returns the wall-clock time in milliseconds, which grpc-js uses for deadlines. */
   readonly nowMs: () => number;
-  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
-  readonly onFault: (error: unknown, requestId: string) => void;
-}
-
-export interface GrpcListener {
-  readonly port: number;
-  /** Replaces the PEM certificate chain and key for new TLS connections. Open connections are not affected. */
-  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
-  /**
-   * Stops accepting connections, waits up to `closeGraceMs` for calls in flight, then closes the remaining connections.
-   */
-  readonly close: () => Promise<void>;
 }
 
 /** Starts the gRPC listener and resolves once it accepts connections. */
-export async function startGrpcListener(options: GrpcListenerOptions): Promise<GrpcListener> {
+export async function startGrpcListener(options: GrpcListenerOptions): Promise<Listener> {
   // grpc-js logs headers that it cannot parse, which may include a token.
   setLogVerbosity(logVerbosity.NONE);
   const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;

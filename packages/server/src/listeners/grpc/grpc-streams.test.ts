@@ -3,11 +3,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { grpcStreamChunkBytes } from '../limits.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
+import type { Listener } from '../listener.ts';
+import { startGrpcListener } from './grpc-server.ts';
 import { loadProtos, getServiceDefinition } from './protos.ts';
 
 const service = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService');
-let listener: GrpcListener;
+let listener: Listener;
 let client: Client;
 let lastRequest: ApiRequest | undefined;
 let handler: (request: ApiRequest) => Promise<ApiResponse>;

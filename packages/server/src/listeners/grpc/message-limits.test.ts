@@ -4,13 +4,14 @@ import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
+import type { Listener } from '../listener.ts';
+import { startGrpcListener } from './grpc-server.ts';
 
 const unaryPath = '/lockstep.sys.v1.SysService/SealStatus';
 const reflectionPath = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
 const empty = frame(0, Buffer.alloc(0));
 const compressed = frame(1, gzipSync(Buffer.alloc(1024 * 1024)));
-let listener: GrpcListener;
+let listener: Listener;
 let session: ClientHttp2Session;
 
 beforeAll(async () => {

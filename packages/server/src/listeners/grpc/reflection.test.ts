@@ -8,7 +8,8 @@ import {
   reflectionRequestsPerStreamMax,
   reflectionStreamsPerNetworkMax,
 } from '../limits.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
+import type { Listener } from '../listener.ts';
+import { startGrpcListener } from './grpc-server.ts';
 import { getServiceDefinition } from './protos.ts';
 
 const protoFile = createRequire(import.meta.url).resolve(
@@ -19,7 +20,7 @@ const method = getServiceDefinition(loadSync(protoFile), 'grpc.reflection.v1.Ser
 ]!;
 const listServices = { listServices: '*' };
 let nowMs = 0;
-let listener: GrpcListener;
+let listener: Listener;
 let client: Client;
 
 beforeAll(async () => {

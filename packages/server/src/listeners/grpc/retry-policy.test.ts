@@ -5,7 +5,8 @@ import { ChannelCredentials, Client, status } from '@grpc/grpc-js';
 import type { ErrorCode } from '@lockstep/contract/errors';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { ApiResponse } from '../../request/api-request.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
+import type { Listener } from '../listener.ts';
+import { startGrpcListener } from './grpc-server.ts';
 import { getServiceDefinition, loadProtos } from './protos.ts';
 
 const serviceConfig = readFileSync(
@@ -17,7 +18,7 @@ const get = ['lockstep.kv.v1.KvService', 'Get'] as const;
 const put = ['lockstep.kv.v1.KvService', 'Put'] as const;
 const getCredentials = ['lockstep.database.v1.DatabaseService', 'GetCredentials'] as const;
 
-let listeners: readonly GrpcListener[];
+let listeners: readonly Listener[];
 let client: Client;
 /** The index of the listener that received each request. */
 let received: number[];

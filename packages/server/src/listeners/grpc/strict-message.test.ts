@@ -2,9 +2,10 @@ import { connect as connectHttp2 } from 'node:http2';
 import { ChannelCredentials, Client, type ServiceError, setLogger, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { type GrpcListener, startGrpcListener } from './grpc-server.ts';
+import type { Listener } from '../listener.ts';
+import { startGrpcListener } from './grpc-server.ts';
 
-let listener: GrpcListener;
+let listener: Listener;
 let client: Client;
 const handled: ApiRequest[] = [];
 const refused: string[] = [];

@@ -2,9 +2,10 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { headerBytesMax, requestTargetBytesMax, tokenBytesMax } from '../limits.ts';
-import { type HttpListener, startHttpListener } from './http-server.ts';
+import type { Listener } from '../listener.ts';
+import { startHttpListener } from './http-server.ts';
 
-let listener: HttpListener;
+let listener: Listener;
 let lastRequest: ApiRequest | undefined;
 let handler: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
 const errors: unknown[] = [];

@@ -27,10 +27,10 @@ import {
   tlsHandshakeTimeoutMs,
 } from '../limits.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
-import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
-import type { HandshakeQueue } from '../handshake-queue.ts';
-import { bindServer, type PortSharing } from '../port-sharing.ts';
+import type { Listener, ListenerOptions } from '../listener.ts';
+import { bindServer } from '../port-sharing.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
 import { type HttpReply, toHttpReply } from './http-reply.ts';
@@ -64,28 +64,11 @@ export interface HttpLimits {
   readonly closeGraceMs: number;
 }
 
-export interface HttpListenerOptions extends PortSharing {
-  readonly host: string;
-  /** Port to listen on. 0 selects a free port. */
-  readonly port: number;
-  /**
-   * PEM key and certificate. If omitted, the listener uses plaintext HTTP, which is allowed only in `dev` mode on
-   * loopback.
-   */
-  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+export interface HttpListenerOptions extends ListenerOptions {
   /** Whether to reject TLS 1.2. By default it is accepted, as in Vault, because the Java driver needs it. */
   readonly requiresTls13?: boolean | undefined;
-  /** OpenSSL group list for the TLS key exchange. By default, the host's OpenSSL configuration selects the groups. */
-  readonly keyExchangeGroups?: string | undefined;
   /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
-  readonly proxy?: ProxyConfig | undefined;
-  readonly handle: RequestHandler;
-  readonly onRefused: RejectedRequestHandler;
-  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
-  readonly callers?: TokenChecker;
-  /** The thread's queue for TLS handshakes. If omitted, each starts at once. */
-  readonly handshakes?: HandshakeQueue;
   readonly limits?: Partial<HttpLimits>;
   /** Paths whose POST and PUT bodies are streamed to `handle` instead of buffered. */
   readonly streamedUploadPaths?: ReadonlySet<string>;
@@ -93,24 +76,10 @@ export interface HttpListenerOptions extends PortSharing {
   readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index` and `X-Lockstep-Epoch`. If omitted, neither is sent. */
   readonly stateIndex?: VaultIndexHeaderInputs;
-  readonly newRequestId?: () => string;
-  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
-  readonly onFault: (error: unknown, requestId: string) => void;
-}
-
-export interface HttpListener {
-  readonly port: number;
-  /** Replaces the PEM certificate chain and key for new TLS connections. Open connections are not affected. */
-  readonly setCertificate: (tls: { readonly cert: string; readonly key: string }) => void;
-  /**
-   * Stops accepting connections, waits up to `closeGraceMs` for requests in flight, then closes the remaining
-   * connections.
-   */
-  readonly close: () => Promise<void>;
 }
 
 /** Starts the HTTP listener and resolves once it accepts connections. */
-export async function startHttpListener(options: HttpListenerOptions): Promise<HttpListener> {
+export async function startHttpListener(options: HttpListenerOptions): Promise<Listener> {
   const limits: HttpLimits = {
     bodyBytesMax: requestBodyBytesMax,
     connectionsMax,

@@ -2,11 +2,12 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { type HttpListener, startHttpListener } from './http-server.ts';
+import type { Listener } from '../listener.ts';
+import { startHttpListener } from './http-server.ts';
 
 const path = 'sys/storage/raft/snapshot';
 const requestTimeoutMs = 1_500;
-let listener: HttpListener;
+let listener: Listener;
 let handler: (request: ApiRequest) => Promise<ApiResponse>;
 const errors: unknown[] = [];
 

@@ -4,7 +4,8 @@ import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RejectedRequest } from '../../request/api-request.ts';
-import { type HttpListener, startHttpListener } from './http-server.ts';
+import type { Listener } from '../listener.ts';
+import { startHttpListener } from './http-server.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
 
 const options = {
@@ -20,8 +21,8 @@ const options = {
     reply: { data: { said: `${r.operation} ${r.path} ${JSON.stringify(r.data)}` } },
   }),
 };
-let plain: HttpListener;
-let tls: HttpListener;
+let plain: Listener;
+let tls: Listener;
 beforeAll(async () => {
   plain = await startHttpListener(options);
   tls = await startHttpListener({ ...options, tls: testCertificate, requiresTls13: true });

@@ -1,12 +1,13 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Listener } from '../listener.ts';
 import { testCertificate } from '../test-certificate.fixture.ts';
-import { type HttpListener, startHttpListener } from './http-server.ts';
+import { startHttpListener } from './http-server.ts';
 
 const errors: unknown[] = [];
-let plain: HttpListener;
-let tls: HttpListener;
+let plain: Listener;
+let tls: Listener;
 
 beforeAll(async () => {
   const options: Parameters<typeof startHttpListener>[0] = {
