@@ -382,7 +382,6 @@ async function startServing(
   return {
     runtime: node.runtime,
     httpPort: http.port,
-    grpcPort: grpc.port,
     reopenAudit: () => node.runtime.audit.reopen(),
     reloadCertificates,
     createRootToken: () => recordRootToken(node.runtime, wallMs()),

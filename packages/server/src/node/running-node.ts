@@ -6,7 +6,6 @@ export interface RunningNode {
   /** Lets an in-process test store records that no request can create. */
   readonly runtime: Runtime;
   readonly httpPort: number;
-  readonly grpcPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
   /** Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects. */
