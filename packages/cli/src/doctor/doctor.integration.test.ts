@@ -156,7 +156,7 @@ test('a node is diagnosed while it runs, has a failing job, denies the token, is
   const principal: string = Object(
     (await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body,
   ).auth.client_token;
-  const repair = await createStuckAccount(node.server.runtime, 'pki/', principal);
+  const repair = await createStuckAccount(node.server.context.runtime, 'pki/', principal);
   await node.data('POST', 'sys/containment/contain', { principal });
   await expect.poll(() => doctor()).toMatch(/^2 .*the revocation of contained credentials in pki\/ keeps failing/s);
   await repair();

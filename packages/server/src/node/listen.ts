@@ -4,7 +4,7 @@ import { startCertificateReloaders } from './certificate-reloader.ts';
 import { startCaConfigMapPublisher } from './publish-ca.ts';
 import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
-import { type ApiListenerHooks, type ApiListeners, startApiListeners } from './api-listeners.ts';
+import type { ApiListenerHooks, ApiListeners, startApiListeners } from './api-listeners.ts';
 import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
 import { listInterfaceAddresses } from '../request/outbound/cluster-addresses.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
@@ -20,14 +20,15 @@ import { type RequestWorkersOptions, startRequestWorkers } from './workers/reque
 import { readResourceLimits } from './workers/resource-limits.ts';
 import { chooseWorkerCount } from './workers/worker-count.ts';
 
+interface ListenerDependencies extends Pick<RequestWorkersOptions, 'state' | 'offload'> {
+  readonly opened: AsyncDisposableStack;
+  readonly listen: typeof startApiListeners;
+}
+
 /** Starts the HTTP and gRPC listeners, in request workers if there are any. `nowMs` is the clock for gRPC deadlines. */
 export async function startListeners(
   node: NodeContext,
-  {
-    state,
-    offload,
-    opened,
-  }: Pick<RequestWorkersOptions, 'state' | 'offload'> & { readonly opened: AsyncDisposableStack },
+  { state, offload, opened, listen }: ListenerDependencies,
   nowMs: () => number,
 ): Promise<Omit<ApiListeners, 'close'> & { readonly reloadCertificates: () => Promise<void> }> {
   const { config, log, pendingWrites } = node;
@@ -56,7 +57,7 @@ export async function startListeners(
   const workers = countRequestWorkers(node);
   const { http, grpc, close } =
     workers === 0
-      ? await startApiListeners(config, hooks)
+      ? await listen(config, hooks)
       : await startRequestWorkers({ node, hooks, state, offload, onCompleted }, workers);
   opened.defer(close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.

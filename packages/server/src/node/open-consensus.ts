@@ -5,7 +5,7 @@ import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { type OpenedLog, openLevelLog } from '@lockstep/core/log/level-log';
 import { type ConsensusNode, startNode } from '@lockstep/core/node';
 import type { NodeOptions } from '@lockstep/core/node-options';
-import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
+import type { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
@@ -31,6 +31,7 @@ interface ConsensusDependencies extends PeerRequestHandlers {
   readonly onFatal: (error: unknown) => void;
   readonly wallMs: () => number;
   readonly suspendedMs: () => number;
+  readonly openPeers: typeof openGrpcPeers;
   readonly metrics: Metrics;
   readonly machine: NodeStateMachine;
   readonly restores: RestoreInstaller;
@@ -89,7 +90,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   const timings = config.raftTimings ?? defaultRaftTimings;
   let events: PeerEvents | undefined;
   let isJoining = (): boolean => config.isJoining;
-  const { peers, pullSnapshot } = await openGrpcPeers({
+  const { peers, pullSnapshot } = await dependencies.openPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
     listen: { host: config.peer.host, port: config.peer.port },
     tls: config.peer,

@@ -5,6 +5,8 @@ import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer'
 import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
 import { Barrier } from '@lockstep/seal/barrier';
 import { createPooledRandom } from '@lockstep/seal/random';
+import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
+import { startApiListeners } from './api-listeners.ts';
 import { openAudit } from './open-audit.ts';
 import type { NodeConfig } from './config/config.ts';
 import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
@@ -64,18 +66,19 @@ import { nodeRoutes } from './node-routes.ts';
 /**
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.
  *
- * @param system - Overrides for the clock and the free disk space. The node calls `restart` if it must be closed and
+ * @param system - Replacements for the machine's services. The node calls `restart` if it must be closed and
  * started again to continue a promotion. By default, it only logs that.
  */
 export async function openNode(
   config: NodeConfig,
   log: RootLogger,
   onFatal: (error: unknown) => void,
-  system: Partial<ClockAndDiskOverrides> & { readonly restart?: () => void } = {},
+  system: Partial<NodeSystem> & { readonly restart?: () => void } = {},
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
   const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
+  const { listen = startApiListeners, openPeers = openGrpcPeers } = system;
   const { restart = () => log.warn('restart-needed') } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   const hsmLogins = opened.use(new ClusterLoginGuard(config.dataDirectory, log.named('seal')));
@@ -87,6 +90,8 @@ export async function openNode(
       wallMs,
       suspendedMs,
       freeBytes,
+      listen,
+      openPeers,
       restart,
       metrics,
       diskBudget,
@@ -100,16 +105,20 @@ export async function openNode(
   }
 }
 
-export interface ClockAndDiskOverrides {
+/** The clocks, disk and network of a node's machine. Only tests replace them. */
+export interface NodeSystem {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
   /** See `Clock.suspendedMs`. */
   readonly suspendedMs: () => number;
   /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
+  /** Starts the listeners of a node without request workers. */
+  readonly listen: typeof startApiListeners;
+  readonly openPeers: typeof openGrpcPeers;
 }
 
-interface NodeDependencies extends ClockAndDiskOverrides {
+interface NodeDependencies extends NodeSystem {
   readonly config: NodeConfig;
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
@@ -373,14 +382,14 @@ async function startServing(
   dependencies: ServiceDependencies,
   offload: WorkerPool,
 ): Promise<RunningNode> {
-  const { config, state, consensus, log, wallMs, opened } = dependencies;
+  const { config, consensus, log, wallMs, opened } = dependencies;
   node.features.start();
-  const { http, grpc, reloadCertificates } = await startListeners(node, { state, offload, opened }, () => Date.now());
+  const { http, grpc, reloadCertificates } = await startListeners(node, { ...dependencies, offload }, () => Date.now());
   startStateSync(dependencies);
   campaignIfOnlyMember(consensus);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
-    runtime: node.runtime,
+    context: node,
     httpPort: http.port,
     reopenAudit: () => node.runtime.audit.reopen(),
     reloadCertificates,

@@ -1,10 +1,10 @@
 import type { Secret } from '@lockstep/contract/secret';
-import type { Runtime } from '../request/runtime.ts';
+import type { NodeContext } from './node-context.ts';
 
 /** A node that `openNode` has started. */
 export interface RunningNode {
-  /** Lets an in-process test store records that no request can create. */
-  readonly runtime: Runtime;
+  /** Lets an in-process test inspect the node, and store records that no request can create. */
+  readonly context: NodeContext;
   readonly httpPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
