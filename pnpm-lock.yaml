@@ -1099,6 +1099,9 @@ importers:
       '@types/ws':
         specifier: 'catalog:'
         version: 8.18.2
+      koffi:
+        specifier: 'catalog:'
+        version: 3.3.6
       level:
         specifier: 'catalog:'
         version: 10.0.0
@@ -6023,7 +6026,6 @@ snapshots:
       '@koromix/koffi-win32-arm64': 3.3.6
       '@koromix/koffi-win32-ia32': 3.3.6
       '@koromix/koffi-win32-x64': 3.3.6
-    optional: true
 
   lazystream@1.0.1:
     dependencies:

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { expect, test } from 'vitest';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
+import { loadMutants } from '../server-simulator/mutant.ts';
 import { applySourceEdit } from '../simulator/load-mutant.ts';
 import { mutants } from '../simulator/mutants/mutants.ts';
 import type { SourcePatch } from '../support/patch-sources.ts';
@@ -15,6 +16,9 @@ const files = listFilesByExtension(['.ts', '.mjs']);
 const hookFiles = files.filter((file) => /\b(patchSources|registerHooks)\(/.test(readSource(file)));
 const patchModules = hookFiles.filter((file) => /^patchSources\(/m.test(readSource(file)));
 const newerBuild = 'test/integration/upgrade/newer-build.fixture.ts';
+
+const isOutdated = ({ module, from }: SourcePatch): boolean =>
+  !files.some((path) => `/${path}`.endsWith(module) && readSource(path).includes(from));
 
 /** Returns an export of `module`, as JSON, from a process that has loaded `preloaded`. */
 function readExport(preloaded: string, module: string, name: string): string {
@@ -27,11 +31,12 @@ function readExport(preloaded: string, module: string, name: string): string {
 
 test.each(patchModules)('the patches of %s match the current source', (file) => {
   const patches: SourcePatch[] = JSON.parse(readExport(file, 'test/support/patch-sources.ts', 'registeredPatches'));
-  const outdated = patches.filter(
-    ({ module, from }) => !files.some((path) => `/${path}`.endsWith(module) && readSource(path).includes(from)),
-  );
   expect(patches).not.toEqual([]);
-  expect(outdated).toEqual([]);
+  expect(patches.filter(isOutdated)).toEqual([]);
+});
+
+test.each(await loadMutants())('server mutant $name matches the current source', ({ patches }) => {
+  expect(patches.filter(isOutdated)).toEqual([]);
 });
 
 test.each(mutants)('mutant $name matches the current source', ({ edits }) => {
@@ -55,6 +60,7 @@ test('no other file patches modules', () => {
     newerBuild,
     // This hook replaces the same text as the simulated next release.
     'test/integration/upgrade/older-build.fixture.ts',
+    'test/server-simulator/main.ts',
     'test/simulator/load-mutant.ts',
     'test/support/patch-sources.ts',
     'test/support/patch-syncs.ts',

@@ -24,7 +24,7 @@ const bannedWords: ReadonlySet<string> = new Set(
 /** Paths of command-line programs, which may print to the console. */
 const programPaths = [
   /^(scripts|benchmarks|examples|packages\/cli)\//,
-  /^test\/(faults|compatibility|console|docs|support)\//,
+  /^test\/(faults|compatibility|console|docs|server-simulator|support)\//,
   /^test\/.*\/main\.ts$/,
 ];
 const isProgram = (path: string): boolean => programPaths.some((pattern) => pattern.test(path));

@@ -1,7 +1,5 @@
 import { runProgram } from './arguments.ts';
 import { readOptions, usage } from './options.ts';
-import { runSeeds } from './run-seeds.ts';
-import { runSingleSeed } from './show-run.ts';
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -15,7 +13,10 @@ async function main(): Promise<number> {
   }
   const { seed, seeds, seconds, json, mode } = options;
   if (!json) print(`seed ${seed}, ${seeds} seed${seeds === 1 ? '' : 's'} of ${seconds} simulated s`);
-  return mode === undefined ? runSeeds(options, print) : runSingleSeed(options, print);
+  if (mode === undefined) return (await import('./run-seeds.ts')).runSeeds(options, print);
+  return (await import('./show-run.ts')).runSingleSeed(options, print);
 }
 
-await runProgram(main, usage);
+// The server simulation must load the Raft core itself, after it has replaced the clock.
+if (process.argv[2] === 'server') await import('../server-simulator/main.ts');
+else await runProgram(main, usage);

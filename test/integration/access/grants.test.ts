@@ -20,7 +20,7 @@ beforeAll(async () => {
   root = new Session(node, node.rootToken);
   const observer = observeHost();
   await mountEveryEngine(node);
-  runtime = observer.runtime();
+  runtime = observer.context.runtime();
 });
 afterAll(() => node.close());
 

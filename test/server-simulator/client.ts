@@ -1,0 +1,94 @@
+import { randomUUID } from 'node:crypto';
+import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import { toHttpReply } from '@lockstep/server/listeners/http/http-reply';
+import type { ApiRequest, RequestHandler, UnaryResponse } from '@lockstep/server/request/api-request';
+import { type Machine, rootToken } from './cluster.ts';
+import { loop } from './platform/virtual-time.ts';
+
+export interface RequestOptions extends Partial<Omit<ApiRequest, 'token' | 'operation' | 'path' | 'data'>> {
+  /** Defaults to the root token. An empty string sends none. */
+  readonly token?: string;
+  /** Defaults to a random running node. */
+  readonly machine?: Machine | undefined;
+}
+
+export type Request = RequestOptions & Pick<ApiRequest, 'operation' | 'path'> & { readonly data: object };
+
+/** The duration of a request, on the clock of `performance.now()`. */
+export interface Interval {
+  readonly sentMs: number;
+  readonly receivedMs: number;
+}
+
+/** A response in Vault's HTTP format. Nothing checks that the fields of the body are present, or have their types. */
+export interface Response<Data = unknown> extends Interval {
+  readonly ok: boolean;
+  readonly status: number;
+  readonly code: ErrorCode | undefined;
+  /** True if the error promises that the request changed nothing. */
+  readonly isRefused: boolean;
+  readonly body: Buffer;
+  readonly data: Data;
+  readonly auth: { readonly [field in 'client_token' | 'accessor' | 'entity_id']: string } & {
+    readonly policies: readonly string[];
+    readonly lease_duration: number;
+  };
+  readonly wrap_info: { readonly token: string; readonly accessor: string };
+  readonly lease_id: string;
+  readonly lease_duration: number;
+  readonly errors?: readonly string[];
+}
+
+/** Sends one request to a node, without retries. If the node crashes meanwhile, the outcome is unknown. */
+export async function sendRequest<Data>(request: Request): Promise<Response<Data>> {
+  const sentMs = performance.now();
+  const response = await callProcess(request);
+  const { status, body = '{}', contentType } = toHttpReply(request.operation, request.path, response);
+  const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
+  loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
+  const code = response.kind === 'error' ? response.code : undefined;
+  const isRefused = code !== undefined && errorTable[code].refused;
+  const fields = contentType === 'application/json' ? JSON.parse(bytes.toString()) : {};
+  return { ...fields, ok: status < 300, status, code, isRefused, body: bytes, sentMs, receivedMs };
+}
+
+async function callProcess({ machine, token = rootToken, data, ...rest }: Request): Promise<UnaryResponse> {
+  const process = machine?.process;
+  if (process?.handle === undefined) return { kind: 'error', code: 'unavailable', messages: ['connection refused'] };
+  const request: ApiRequest = {
+    data: JSON.parse(JSON.stringify(data)),
+    token: token === '' ? undefined : Secret.fromText(token),
+    requestId: randomUUID(),
+    remoteAddress: '127.0.0.1',
+    transport: 'http',
+    signal: new AbortController().signal,
+    namespace: undefined,
+    idempotencyKey: undefined,
+    wrapTtl: undefined,
+    deadlineMs: undefined,
+    ...rest,
+  };
+  const { handle, enter, onDeath } = process;
+  const { promise, resolve, reject } = Promise.withResolvers<UnaryResponse>();
+  const reset = (): void => resolve({ kind: 'error', code: 'outcome-unknown', messages: ['connection reset'] });
+  onDeath.add(reset);
+  enter(() => readResponse(handle, request)).then(resolve, reject);
+  return await promise.finally(() => onDeath.delete(reset));
+}
+
+async function readResponse(handle: RequestHandler, request: ApiRequest): Promise<UnaryResponse> {
+  const response = await handle(request);
+  if (response.kind === 'events') throw new Error('the simulation does not support subscriptions');
+  if (response.kind !== 'stream') return response;
+  const chunks: Buffer[] = [];
+  try {
+    for await (const chunk of response.chunks) chunks.push(Buffer.from(chunk));
+  } catch (error) {
+    return { kind: 'error', code: 'unavailable', messages: [`the download ended early: ${String(error)}`] };
+  } finally {
+    await response.close();
+  }
+  const raw = { contentType: response.contentType, body: Buffer.concat(chunks) };
+  return { kind: 'reply', requestId: response.requestId, reply: { raw } };
+}

@@ -1,0 +1,16 @@
+import type { ServerMutant } from '../mutant.ts';
+
+export const mutants: readonly ServerMutant[] = [
+  {
+    name: 'unknown-write-acknowledged',
+    invariant: 'lost-write',
+    workloads: ['kv'],
+    patches: [
+      {
+        module: '/4-commit/decide-and-commit.ts',
+        from: "case 'unknown':",
+        to: "case 'unknown': return { kind: 'completed', reply: {} };",
+      },
+    ],
+  },
+];

@@ -1,0 +1,68 @@
+// Files are real. The simulation accesses them synchronously, after a virtual delay.
+import fs from 'node:fs';
+import { Readable, Transform } from 'node:stream';
+import zlib from 'node:zlib';
+import { currentProcess, delay } from './virtual-time.ts';
+
+const descriptors = new Set<number>();
+
+/** Returns a function that calls `work` after the delay of a disk access. */
+export function withDiskDelay<Args extends unknown[], R>(work: (...args: Args) => R): (...args: Args) => Promise<R> {
+  return (...args) => delay(0.1).then(() => work(...args));
+}
+
+export const waitForSync = (): Promise<void> => delay(currentProcess.getStore()?.machine.syncMs ?? 1);
+
+/** Closes the files that crashed nodes have left open. */
+export function closeFiles(): void {
+  for (const fd of descriptors) fs.closeSync(fd);
+  descriptors.clear();
+}
+
+export function installFiles(): void {
+  const { readFileSync } = fs;
+  for (const name of 'access mkdir readdir readFile realpath rename rm stat unlink writeFile'.split(' '))
+    Reflect.set(fs.promises, name, withDiskDelay(Reflect.get(fs, `${name}Sync`)));
+  Object.assign(fs.promises, {
+    statfs: withDiskDelay(() => ({ bsize: 4096, bavail: 2 ** 28, blocks: 2 ** 29 })),
+    open: withDiskDelay(openFile),
+  });
+  async function* read(path: string, start: number | undefined): AsyncIterable<Buffer> {
+    yield await withDiskDelay(() => readFileSync(path).subarray(start))();
+  }
+  Object.assign(fs, {
+    createReadStream: (path: string, { start }: { start?: number } = {}) => Readable.from(read(path, start)),
+    fsyncSync: () => undefined,
+  });
+  Object.defineProperty(zlib, 'createGunzip', { value: createGunzip });
+}
+
+function openFile(path: string, flags: fs.OpenMode = 'r', mode?: fs.Mode): object {
+  const fd = fs.openSync(path, flags, mode);
+  descriptors.add(fd);
+  const close = withDiskDelay(() => descriptors.delete(fd) && fs.closeSync(fd));
+  return {
+    fd,
+    sync: waitForSync,
+    datasync: waitForSync,
+    read: withDiskDelay((buffer: Buffer, ...rest: []) => ({ buffer, bytesRead: fs.readSync(fd, buffer, ...rest) })),
+    write: withDiskDelay((...args: [Buffer]) => ({ bytesWritten: fs.writeSync(fd, ...args) })),
+    writeFile: withDiskDelay((data: Buffer) => fs.writeFileSync(fd, data)),
+    stat: withDiskDelay(() => fs.fstatSync(fd)),
+    chmod: withDiskDelay((bits: fs.Mode) => fs.fchmodSync(fd, bits)),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function createGunzip(): Transform {
+  const chunks: Buffer[] = [];
+  const stream = new Transform({
+    transform: (chunk: Buffer, _encoding, done) => {
+      chunks.push(chunk);
+      done();
+    },
+    flush: (done) => done(null, zlib.gunzipSync(Buffer.concat(chunks))),
+  });
+  return Object.defineProperty(stream, 'bytesWritten', { get: () => Buffer.concat(chunks).length });
+}

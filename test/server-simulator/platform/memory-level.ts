@@ -1,0 +1,129 @@
+// LevelDB in memory, with the batches that a power failure can lose.
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { waitForSync, withDiskDelay } from './files.ts';
+import { loop } from './virtual-time.ts';
+
+const require = createRequire(import.meta.url);
+const abstract = createRequire(require.resolve('level'))('abstract-level');
+
+/** A key in Latin-1, so that strings compare as bytes, and its value. A deletion has no value. */
+type Row = readonly [key: string, value: Buffer | undefined];
+type Write = { readonly key: Buffer; readonly value?: Buffer | undefined };
+type WriteOptions = { readonly sync?: boolean };
+type ReadOptions = { readonly snapshot?: { readonly table: Table } };
+type Range = { readonly [bound in 'gt' | 'gte' | 'lt' | 'lte']?: Buffer } & { reverse: boolean; limit: number };
+
+/** A sorted map. */
+class Table {
+  keys: string[] = [];
+  values = new Map<string, Buffer>();
+  /** For each batch since the last sync, the rows that undo it. */
+  unsynced: (readonly Row[])[] = [];
+
+  /** Returns the position of the first key that is not less than `key`. */
+  find(key: string): number {
+    let low = 0;
+    for (let high = this.keys.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if ((this.keys[middle] ?? '') < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns the row that `row` replaced. */
+  set([key, value]: Row): Row {
+    const old = this.values.get(key);
+    if (old === undefined && value !== undefined) this.keys.splice(this.find(key), 0, key);
+    if (old !== undefined && value === undefined) this.keys.splice(this.find(key), 1);
+    if (value === undefined) this.values.delete(key);
+    else this.values.set(key, value);
+    return [key, old];
+  }
+}
+
+/** The databases of the current run, by directory. */
+export const tables = new Map<string, Table>();
+
+/** Loses some of the last unsynced batches of each database below `directory`. */
+export function losePower(directory: string): void {
+  for (const [path, table] of tables) {
+    if (!path.startsWith(directory)) continue;
+    const lost = table.unsynced.splice(loop.random.below(table.unsynced.length + 1));
+    for (const row of lost.flat().toReversed()) table.set(row);
+    table.unsynced = [];
+  }
+}
+
+export function installMemoryLevel(): void {
+  require('level').Level = openLevel;
+}
+
+/** Implements the private API of abstract-level. Callers use it as a constructor. */
+function openLevel(path: string, options: object): object {
+  const level = new abstract.AbstractLevel(
+    { encodings: { buffer: true }, explicitSnapshots: true, getSync: true },
+    options,
+  );
+  // A directory without this file is new, even if an earlier one had its path.
+  const table = (existsSync(`${path}/CURRENT`) ? tables.get(path) : undefined) ?? new Table();
+  tables.set(path, table);
+  mkdirSync(path, { recursive: true });
+  writeFileSync(`${path}/CURRENT`, '');
+  const get = (key: Buffer, { snapshot }: ReadOptions): Buffer | undefined => {
+    const value = (snapshot?.table ?? table).values.get(key.toString('latin1'));
+    return value && Buffer.from(value);
+  };
+  return Object.assign(level, {
+    _getSync: get,
+    _get: withDiskDelay(get),
+    _getMany: withDiskDelay((keys: Buffer[], read: ReadOptions) => keys.map((key) => get(key, read))),
+    _put: (key: Buffer, value: Buffer, write: WriteOptions) => writeRows(table, [toRow({ key, value })], write),
+    _del: (key: Buffer, write: WriteOptions) => writeRows(table, [toRow({ key })], write),
+    _batch: (writes: Write[], write: WriteOptions) => writeRows(table, writes.map(toRow), write),
+    _chainedBatch: () => {
+      const rows: Row[] = [];
+      return Object.assign(new abstract.AbstractChainedBatch(level), {
+        _put: (key: Buffer, value: Buffer) => rows.push(toRow({ key, value })),
+        _del: (key: Buffer) => rows.push(toRow({ key })),
+        _write: (write: WriteOptions) => writeRows(table, rows, write),
+      });
+    },
+    _snapshot: (settings: object) => {
+      const copy = Object.assign(new Table(), { keys: [...table.keys], values: new Map(table.values) });
+      return Object.assign(new abstract.AbstractSnapshot(settings), { table: copy });
+    },
+    _iterator: (range: Range & ReadOptions) => {
+      const rows = readRange(range.snapshot?.table ?? table, range);
+      return Object.assign(new abstract.AbstractIterator(level, range), {
+        _next: async () => rows.shift(),
+        _nextv: withDiskDelay((size: number) => rows.splice(0, size)),
+        _all: withDiskDelay(() => rows.splice(0)),
+      });
+    },
+    approximateSize: async () => 0,
+    compactRange: async () => undefined,
+  });
+}
+
+/** Copies a write at once, as LevelDB does. The Raft log reuses its buffers. */
+const toRow = ({ key, value }: Write): Row => [key.toString('latin1'), value && Buffer.from(value)];
+
+const writeRows = withDiskDelay(async (table: Table, rows: readonly Row[], { sync }: WriteOptions) => {
+  for (const [key, value] of rows) loop.trace.update(key).update(value ?? '');
+  const undo = rows.map((row) => table.set(row));
+  table.unsynced.push(undo);
+  if (sync !== true) return;
+  await waitForSync();
+  table.unsynced.splice(0, table.unsynced.indexOf(undo) + 1);
+});
+
+function readRange(table: Table, { gt, gte, lt, lte, reverse, limit }: Range): Buffer[][] {
+  const find = (key: Buffer | undefined, suffix = ''): number | undefined =>
+    key && table.find(key.toString('latin1') + suffix);
+  const keys = table.keys.slice(find(gte) ?? find(gt, '\0'), find(lt) ?? find(lte, '\0'));
+  return (reverse ? keys.toReversed() : keys)
+    .slice(0, limit >= 0 ? limit : undefined)
+    .map((key) => [Buffer.from(key, 'latin1'), Buffer.from(table.values.get(key) ?? [])]);
+}

@@ -1,0 +1,15 @@
+// The only lines of the source that a simulation changes.
+import { patchSources } from '../../support/patch-sources.ts';
+
+patchSources([
+  // A database in memory has no files to verify.
+  {
+    module: '/log/scan-leveldb.ts',
+    from: 'const names = await listFiles(directory);',
+    to: 'return { files: [], tables: [] };',
+  },
+  // These metrics start real timers, which would outlive a crashed node.
+  { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({ register: this.registry });', to: '' },
+  // No node binds its ports.
+  { module: '/src/free-ports.ts', from: '(await tryListen(port)) ?? (await tryListen(0)) ?? port', to: 'port' },
+]);

@@ -1,0 +1,188 @@
+// One run: rounds of concurrent random steps. After each round the faults end, and each workload checks its invariants.
+import { inspect } from 'node:util';
+import { LockstepError } from '@lockstep/contract/errors';
+import { getContext, SimulatedCluster } from './cluster.ts';
+import { loadFolder } from './load-folder.ts';
+import type { RunOptions } from './options.ts';
+import { seedEntropy } from './platform/entropy.ts';
+import { closeFiles } from './platform/files.ts';
+import { watchRealWork } from './platform/install.ts';
+import { tables } from './platform/memory-level.ts';
+import { createRandom } from './platform/random.ts';
+import { loop, runOnVirtualTime, sleep } from './platform/virtual-time.ts';
+import type { Operation, Workload, WorkloadRun } from './workload.ts';
+import { inRoot, RequestFailure, World } from './world.ts';
+
+export interface StepResult {
+  readonly id: number;
+  /** `WORKLOAD.OPERATION`. */
+  readonly name: string;
+  /** Why the step ended early. */
+  failure?: string;
+}
+
+export interface RunResult {
+  /** The cluster's size, the namespace and the chosen workloads. */
+  readonly summary: string;
+  readonly steps: readonly StepResult[];
+  /** The detail of the first violation of each name. */
+  readonly violations: ReadonlyMap<string, string>;
+  /** A digest of all responses, their times and all database writes. */
+  readonly trace: string;
+}
+
+interface Run {
+  readonly seed: number;
+  readonly options: RunOptions;
+  readonly world: World;
+  readonly parts: Map<string, WorkloadRun>;
+  readonly steps: StepResult[];
+}
+
+type Step = readonly [name: string, operation: Operation];
+
+const workloads = [
+  ...(await loadFolder<{ workload: Workload }>('faults')),
+  ...(await loadFolder<{ workload: Workload }>('workloads')),
+].map(([name, { workload }]) => ({ name, ...workload }));
+
+/** Runs one seed. The result depends only on the source, the seed and the options. */
+export async function runSeed(seed: number, options: RunOptions): Promise<RunResult> {
+  const chosen = chooseWorkloads(seed, options.only);
+  const world = createWorld(seed, options);
+  const run: Run = { seed, options, world, parts: new Map(), steps: [] };
+  const violations = new Map<string, string>();
+  world.events.on('violation', (name, detail) => violations.set(name, violations.get(name) ?? detail));
+  if (options.isVerbose) printEvents(world);
+  const onCrash = (error: unknown): void => world.fail('node-crash', inspect(error));
+  world.cluster.events.on('fatal', onCrash);
+  process.on('uncaughtException', onCrash);
+  using _leaks = options.findsLeaks ? watchRealWork((stack) => world.fail('nondeterminism', stack)) : undefined;
+  seedEntropy(seed);
+  await runOnVirtualTime(seed, () => runWorkloads(run, chosen)).catch((error: unknown) =>
+    world.fail('aborted', inspect(error)),
+  );
+  const trace = loop.trace.copy().digest('hex').slice(0, 16);
+  world.events.removeAllListeners();
+  world.cluster.close();
+  process.off('uncaughtException', onCrash);
+  closeFiles();
+  tables.clear();
+  const names = chosen.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
+  const summary = `nodes=${world.cluster.settings.nodes} namespace=${world.namespace ?? 'root'} ${names.join()}`;
+  return { summary, steps: run.steps, violations, trace };
+}
+
+/** Each seed has a few of the workloads (Groce et al., "Swarm Testing", 2012). Consecutive seeds cover all of them. */
+function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloads {
+  const names = workloads.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
+  if (only?.some((name) => !names.includes(name)))
+    throw new LockstepError('invalid-input', `--only accepts these workloads: ${names.join(', ')}`);
+  const isDrawn = (name: string, at: number): boolean =>
+    at === seed % names.length || createRandom('workload', seed, name).chance(2.5 / names.length);
+  const chosen = only ?? names.filter(isDrawn);
+  return [...workloads.filter(({ isAlways }) => isAlways), ...workloads.filter(({ name }) => chosen.includes(name))];
+}
+
+function createWorld(seed: number, options: RunOptions): World {
+  const random = createRandom('cluster', seed);
+  const [nodes, drawnNamespace] = [random.pick([1, 3]), random.pick(['root', 'root', 'team'])];
+  const cluster = new SimulatedCluster({
+    nodes: options.nodes ?? nodes,
+    syncMs: random.pick([1, 5, 30, 100]),
+    offloadMs: random.pick([1, 20, 300]),
+    networkMs: random.pick([0.2, 2, 20]),
+  });
+  const namespace = options.namespace ?? drawnNamespace;
+  return new World(cluster, namespace === 'root' ? undefined : namespace);
+}
+
+async function runWorkloads(run: Run, chosen: typeof workloads): Promise<void> {
+  const { seed, world, parts } = run;
+  await withoutDelays(world, async () => {
+    await world.cluster.open();
+    await world.settle();
+    if (world.namespace !== undefined) await world.write(`sys/namespaces/${world.namespace}`, {}, inRoot);
+    for (const { name, setUp } of chosen) parts.set(name, await setUp(world, createRandom('setup', seed, name)));
+  });
+  await runRounds(run);
+  await withoutDelays(world, async () => {
+    for (const part of [...parts.values()].toReversed()) await part.finish?.();
+  });
+}
+
+async function runRounds(run: Run): Promise<void> {
+  const { seed, world, parts, options } = run;
+  const random = createRandom('steps', seed);
+  const weigh = (kind: 'operations' | 'faults' | 'betweenRounds', weights: readonly number[]): Step[] =>
+    [...parts].flatMap(([workload, part]) =>
+      Object.entries(part[kind] ?? {}).flatMap(([name, operation]) =>
+        Array.from({ length: random.pick(weights) }, (): Step => [`${workload}.${name}`, operation]),
+      ),
+    );
+  const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 0, 1])];
+  const between = weigh('betweenRounds', [0, 1, 1]);
+  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0.02, 0.06]) : 0];
+  let count = 0;
+  for (let round = 0; round < options.rounds; round++) {
+    const pending: Promise<void>[] = [];
+    while (pending.length < options.steps) {
+      const isFault = random.chance(faultRate);
+      const step = random.pick(isFault ? faults : operations);
+      // Sometimes up to ten clients do the same thing at once, as Terraform does.
+      for (let copies = !isFault && random.chance(0.1) ? random.pick([2, 4, 10]) : 1; copies > 0; copies--)
+        pending.push(runStep(run, count++, step));
+      await sleep(random.between(0, 2 * pauseMs));
+    }
+    await Promise.all(pending);
+    await withoutDelays(world, async () => {
+      await world.settle();
+      if (between.length > 0 && random.chance(0.6)) {
+        await runStep(run, count++, random.pick(between));
+        await world.settle();
+      }
+      for (const part of parts.values()) await part.check?.();
+    });
+  }
+}
+
+/** Runs sequential work on fast machines. Delays would only add Raft ticks, which cost CPU time. */
+async function withoutDelays({ cluster }: World, work: () => Promise<void>): Promise<void> {
+  cluster.setDelays({ syncMs: 1, offloadMs: 1, networkMs: 0.2 });
+  await work();
+  cluster.setDelays(cluster.settings);
+}
+
+/** Each step has its own random streams, and an omitted step keeps its pause. Omitting one barely moves the others. */
+async function runStep(
+  { seed, options, world, parts, steps }: Run,
+  id: number,
+  [name, operation]: Step,
+): Promise<void> {
+  if (options.keep?.includes(id) === false) return;
+  const result: StepResult = { id, name };
+  steps.push(result);
+  if (options.isVerbose) print(`STEP ${id} ${name}`);
+  loop.random = createRandom('delays', seed, id);
+  try {
+    await operation(createRandom('step', seed, id), id);
+  } catch (error) {
+    result.failure = String(error);
+    if (!(error instanceof RequestFailure)) world.fail(`exception/${name}`, inspect(error));
+  }
+  const leader = getContext(world.cluster.leader);
+  if (leader?.readiness.isCaughtUp === true) for (const part of parts.values()) part.watch?.(leader);
+}
+
+function printEvents({ events, cluster }: World): void {
+  cluster.events.on('log', (line) => print(line.trim()));
+  events.on('violation', (name, detail) => print(`VIOLATION ${name} ${detail}`));
+  events.on('response', ({ machine, operation, path, data }, response) => {
+    const body = JSON.stringify(response.errors ?? response.auth ?? response.data ?? '');
+    print(`${machine?.name} ${operation} ${path} ${JSON.stringify(data).slice(0, 160)} -> ${response.status} ${body}`);
+  });
+}
+
+function print(line: string): void {
+  process.stdout.write(`${(performance.now() / 1_000).toFixed(4)} ${line.slice(0, 600)}\n`);
+}

@@ -1,0 +1,77 @@
+import { knownFaults } from './known-faults.ts';
+import type { ServerMutant } from './mutant.ts';
+import type { SearchOptions } from './options.ts';
+import { type RunResult, runSeed, type StepResult } from './run-seed.ts';
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const isKnown = (name: string): boolean => Object.keys(knownFaults).some((prefix) => name.startsWith(prefix));
+
+/** Runs the seeds, and returns whether all passed. */
+export async function search(options: SearchOptions): Promise<boolean> {
+  const steps: StepResult[] = [];
+  const seedsByViolation = new Map<string, number[]>();
+  let failed = 0;
+  for (let seed = options.firstSeed; seed <= options.lastSeed; seed++) {
+    const result = await runAndPrint(seed, options);
+    steps.push(...result.steps);
+    const names = [...result.violations.keys()];
+    for (const name of names) seedsByViolation.set(name, [...(seedsByViolation.get(name) ?? []), seed]);
+    if (!names.every(isKnown)) failed++;
+  }
+  for (const [name, runs] of Map.groupBy(steps, (step) => step.name))
+    if (runs.every(({ failure }) => failure !== undefined))
+      print(`never succeeded: ${name}, in ${runs.length} steps: ${runs.at(-1)?.failure}`);
+  for (const [name, seeds] of seedsByViolation) {
+    print(`${isKnown(name) ? 'known' : 'FAILED'}  ${name}, in ${seeds.length} seeds: ${seeds.slice(0, 10).join()}`);
+    print(`        ${options.command} --seeds ${seeds[0]} --shrink ${name}`);
+  }
+  print(`${options.lastSeed - options.firstSeed + 1 - failed} passed, ${failed} failed`);
+  return failed === 0;
+}
+
+/** Runs seeds until one violates the mutant's invariant, and returns whether one did. */
+export async function searchMutant(options: SearchOptions, { name, invariant }: ServerMutant): Promise<boolean> {
+  for (let seed = options.firstSeed; seed <= options.lastSeed; seed++) {
+    const { violations } = await runAndPrint(seed, options);
+    if (![...violations.keys()].some((one) => one.startsWith(invariant) && !isKnown(one))) continue;
+    print(`seed ${seed} detects ${name}`);
+    return true;
+  }
+  print(`FAILED  no seed detects ${name}`);
+  return false;
+}
+
+/** Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002). */
+export async function shrink(options: SearchOptions, violation: string): Promise<boolean> {
+  const seed = options.firstSeed;
+  let best = await runAndPrint(seed, options);
+  if (!best.violations.has(violation)) {
+    print(`seed ${seed} does not violate ${violation}`);
+    return false;
+  }
+  const tryWithout = async (removed: readonly StepResult[]): Promise<void> => {
+    const keep = best.steps.map(({ id }) => id).filter((id) => !removed.some((step) => step.id === id));
+    const result = await runSeed(seed, { ...options, keep });
+    if (!result.violations.has(violation)) return;
+    best = result;
+    print(`${keep.length} steps`);
+  };
+  for (const steps of Map.groupBy(best.steps, ({ name }) => name.split('.')[0]).values()) await tryWithout(steps);
+  for (let size = best.steps.length >> 1; size > 0; size = Math.min(size >> 1, best.steps.length))
+    for (let end = best.steps.length; end > 0; end -= size)
+      await tryWithout(best.steps.slice(Math.max(0, end - size), end));
+  for (const { id, name } of best.steps) print(`  step ${id}: ${name}`);
+  print(`  ${violation}: ${best.violations.get(violation)}`);
+  print(`${options.command} --seeds ${seed} --keep=${best.steps.map(({ id }) => id).join()} --verbose`);
+  return true;
+}
+
+async function runAndPrint(seed: number, options: SearchOptions): Promise<RunResult> {
+  const start = process.cpuUsage();
+  const result = await runSeed(seed, options);
+  const { user, system } = process.cpuUsage(start);
+  const cost = `${(performance.now() / 1e3).toFixed()} virtual s, ${((user + system) / 1e6).toFixed(1)} CPU s`;
+  print(`seed ${seed}: trace ${result.trace}, ${cost}, ${result.summary}`);
+  for (const [name, detail] of result.violations) print(`  ${name}: ${detail.slice(0, 1_000)}`);
+  return result;
+}

@@ -1,0 +1,34 @@
+import type { NodeContext } from '@lockstep/server/node/node-context';
+import type { SeededRandom } from '../simulator/random.ts';
+import type { World } from './world.ts';
+
+/** The operations and invariants of one feature. Each file of `workloads` and `faults` exports one as `workload`. */
+export interface Workload {
+  /** True if every seed runs it. Otherwise the seed chooses a few workloads. */
+  readonly isAlways?: boolean;
+  /** Creates the workload's mounts and roles. No fault occurs meanwhile, and no rollback undoes them. */
+  readonly setUp: (world: World, random: SeededRandom) => Promise<WorkloadRun>;
+}
+
+/**
+ * Draws arguments and sends requests, beside other steps. A `RequestFailure` ends the step, and is no violation.
+ *
+ * @param id - The step's number, for names that must be unique. Prefer a few fixed names, so that steps collide.
+ */
+export type Operation = (random: SeededRandom, id: number) => unknown;
+
+export type Operations = { readonly [name: string]: Operation };
+
+export interface WorkloadRun {
+  readonly operations?: Operations;
+  /** Rare operations, which many seeds omit. Each must end its fault before it returns. */
+  readonly faults?: Operations;
+  /** At most one of these runs after a round, alone and on a healthy cluster. */
+  readonly betweenRounds?: Operations;
+  /** Reads the leader's state after each step. Use it for violations that a later write would repair. */
+  readonly watch?: (leader: NodeContext) => void;
+  /** Checks invariants after each round, on a healthy cluster. The checks of all workloads run in sequence. */
+  readonly check?: () => unknown;
+  /** Deletes the workload's objects. Workloads with `isAlways` finish last. */
+  readonly finish?: () => unknown;
+}

@@ -1,0 +1,167 @@
+import { EventEmitter } from 'node:events';
+import type { Operation } from '@lockstep/contract/engine';
+import type { SeededRandom } from '../simulator/random.ts';
+import { type Interval, type Request, type RequestOptions, type Response, sendRequest } from './client.ts';
+import type { SimulatedCluster } from './cluster.ts';
+import { loop, sleep } from './platform/virtual-time.ts';
+
+export const minuteMs = 60_000;
+export const dayMs = 1_440 * minuteMs;
+export const anonymous = { token: '' } as const;
+export const inRoot = { namespace: undefined } as const;
+
+/** Ends a step whose request has failed, or whose precondition does not hold. */
+export class RequestFailure extends Error {}
+
+/** A restore or forced promotion. It may lose each write between its two times. */
+export interface Rollback {
+  readonly kind: 'restore' | 'promotion';
+  readonly recoveryPointMs: number;
+  /** Infinite until the rollback is known to have ended. */
+  endMs: number;
+}
+
+/** Something that the cluster gave a client, and that grants access. */
+export interface Credential {
+  readonly kind: string;
+  /** Names everything whose revocation must end the credential, such as a parent token, an entity's ID or a host. */
+  readonly sources: readonly string[];
+  /** Set for a token of the run's namespace, which any workload may then use or revoke. */
+  readonly token?: string;
+  /** Uses the credential. */
+  readonly use: () => Promise<Response>;
+}
+
+/** An acknowledged request after which `credentials` must never work. */
+export interface Revocation extends Interval {
+  readonly kind: string;
+  readonly survivesRestore: boolean;
+  readonly credentials: readonly Credential[];
+}
+
+type Send = <Data = unknown>(path: string, data?: object, options?: RequestOptions) => Promise<Response<Data>>;
+
+/** The clients' view of one run: how they reach the cluster, and what it has told them. */
+export class World {
+  readonly cluster: SimulatedCluster;
+  /** The namespace in which the workloads run, or undefined for the root namespace. */
+  readonly namespace: string | undefined;
+  readonly events = new EventEmitter<{ response: [Request, Response]; violation: [name: string, detail: string] }>();
+  readonly credentials: Credential[] = [];
+  readonly revocations: Revocation[] = [];
+  readonly rollbacks: Rollback[] = [];
+  /** The times at which the cluster's time was rewound. Before each, anything may have expired early. */
+  readonly rewindsMs: number[] = [];
+  /** Values that must appear in no log, audit line or file. */
+  readonly secrets = new Set<string>();
+
+  constructor(cluster: SimulatedCluster, namespace: string | undefined) {
+    this.cluster = cluster;
+    this.namespace = namespace;
+  }
+
+  /** Reports a violation. `name` is `INVARIANT` or `INVARIANT/CASE`, and must not depend on the seed. */
+  readonly fail = (name: string, detail = ''): void => void this.events.emit('violation', name, detail);
+
+  /** Sends one request, and returns its response even if that is an error. */
+  readonly call = async <Data = unknown>(
+    operation: Operation,
+    path: string,
+    data: object = {},
+    options: RequestOptions = {},
+  ): Promise<Response<Data>> => {
+    const { running } = this.cluster;
+    const machine = running[loop.random.below(running.length)];
+    const request = { operation, path, data, machine, namespace: this.namespace, ...options };
+    const response = await sendRequest<Data>(request);
+    this.events.emit('response', request, response);
+    return response;
+  };
+
+  // These three throw a `RequestFailure` unless the request succeeds.
+  readonly read: Send = async (...args) => requireOk(await this.call('read', ...args), args[0]);
+  readonly write: Send = async (...args) => requireOk(await this.call('write', ...args), args[0]);
+  readonly remove: Send = async (...args) => requireOk(await this.call('delete', ...args), args[0]);
+
+  readonly list = async (path: string, options?: RequestOptions): Promise<readonly string[]> => {
+    const response = await this.call<{ keys: string[] }>('list', path, {}, options);
+    return response.status === 404 ? [] : requireOk(response, path).data.keys;
+  };
+
+  /** Records a token as a credential. The token is one of its own sources. */
+  readonly addToken = (kind: string, token: string, sources: readonly string[]): Credential & { token: string } => {
+    const use = (): Promise<Response> => this.call('read', 'auth/token/lookup-self', {}, { token });
+    const credential = { kind, token, sources: [...sources, token], use };
+    this.credentials.push(credential);
+    return credential;
+  };
+
+  /** Sends a revocation of `source`. If it succeeds, the credentials that clients had before it must never work again. */
+  readonly revoke = async <Data>(
+    source: string,
+    rules: Pick<Revocation, 'kind' | 'survivesRestore'>,
+    send: () => Promise<Response<Data>>,
+  ): Promise<Response<Data>> => {
+    const credentials = this.credentials.filter(({ sources }) => sources.includes(source));
+    const response = requireOk(await send(), rules.kind);
+    this.revocations.push({ ...rules, credentials, sentMs: response.sentMs, receivedMs: response.receivedMs });
+    return response;
+  };
+
+  /** Lists the rollbacks that may have undone an acknowledged write. */
+  readonly listRollbacks = ({ sentMs, receivedMs }: Interval): readonly Rollback[] =>
+    this.rollbacks.filter(({ recoveryPointMs, endMs }) => recoveryPointMs <= receivedMs && sentMs <= endMs);
+
+  /** Skips `skipMs`, waits until every node serves requests, and gives background work a second. */
+  readonly settle = async (skipMs = 0): Promise<void> => {
+    this.cluster.suspendedMs += skipMs;
+    const deadline = performance.now() + 2 * minuteMs;
+    for (const machine of this.cluster.machines)
+      while (!(await this.call('read', 'sys/policies/acl/default', {}, { ...inRoot, machine })).ok) {
+        if (performance.now() > deadline) throw new Error(`${machine.name} does not serve after the last fault`);
+        await sleep(200);
+      }
+    await sleep(1_000);
+  };
+
+  /** Waits for background work, and skips `skipMs` before each retry. Returns whether the condition came to hold. */
+  readonly eventually = async (holds: () => boolean | Promise<boolean>, skipMs = 0): Promise<boolean> => {
+    for (let attempt = 0; attempt < 10; attempt++) {
+      if (await holds()) return true;
+      await this.settle(skipMs);
+      await sleep(attempt * 1_000);
+    }
+    return await holds();
+  };
+}
+
+/** @throws {RequestFailure} Unless the response is a success. */
+export function requireOk<Data>(response: Response<Data>, subject = 'a request'): Response<Data> {
+  if (!response.ok) throw new RequestFailure(`${subject}: ${response.status} ${response.errors?.join()}`);
+  return response;
+}
+
+/** Picks one of the latest items, so that steps collide. Ends the step if there is none. */
+export function pickRecent<T>(random: SeededRandom, items: readonly T[]): T {
+  if (items.length === 0) throw new RequestFailure('nothing to pick');
+  return random.pick(items.slice(-5));
+}
+
+/** Returns the body of a policy that allows everything on the paths. */
+export function allow(...paths: readonly string[]): { readonly policy: string } {
+  const capabilities = JSON.stringify(['create', 'read', 'update', 'patch', 'delete', 'list', 'sudo']);
+  return { policy: paths.map((path) => `path "${path}" { capabilities = ${capabilities} }`).join('\n') };
+}
+
+/** Creates a policy and an AppRole with this name in `auth/people`, and returns a function that logs in. */
+export async function createLogin(
+  { call, write }: World,
+  name: string,
+  ...paths: readonly string[]
+): Promise<() => Promise<Response['auth']>> {
+  await call('write', 'sys/auth/people', { type: 'approle' });
+  await write(`sys/policies/acl/${name}`, allow(...paths));
+  await write(`auth/people/role/${name}`, { role_id: name, token_policies: name, token_ttl: '24h' });
+  const { secret_id } = (await write<{ secret_id: string }>(`auth/people/role/${name}/secret-id`)).data;
+  return async () => (await write('auth/people/login', { role_id: name, secret_id }, anonymous)).auth;
+}
