@@ -55,6 +55,8 @@ const rows: readonly Row[] = [
     suites: { linux: [] } },
   { name: 'simulator', part: 'consensus', tier: 'gate', limitMinutes: 45,
     command: 'npm run simulate --', options: '--seeds 100 --seed $SEED', longOptions: '--seeds 500 --seed $SEED' },
+  { name: 'server-simulator', part: 'consensus', tier: 'gate', limitMinutes: 90,
+    command: 'npm run simulate -- server', options: '--seeds 1-20', longOptions: '--seeds $SEED-$(($SEED+499))' },
   { name: 'demo', part: 'suites', tier: 'gate', limitMinutes: 10,
     command: 'npm run demo' },
 
@@ -91,6 +93,11 @@ const rows: readonly Row[] = [
   { name: 'mutants', part: 'consensus', tier: 'full', limitMinutes: 90,
     summary: 'Check that the simulator detects deliberate bugs',
     file: 'test/simulator/mutants/main.ts', options: '--seed 1', longOptions: '--seed $SEED' },
+  { name: 'server-coverage', part: 'consensus', tier: 'full', limitMinutes: 45,
+    command: 'npm run simulate -- server', options: '--seeds 1-200 --complete' },
+  { name: 'server-mutants', part: 'consensus', tier: 'full', limitMinutes: 60,
+    summary: 'Check that the server simulation detects deliberate bugs',
+    suites: { 'server-mutants': [] } },
 
   { name: 'chaos', part: 'faults', tier: 'full', limitMinutes: 20,
     summary: 'Inject network, process, clock and disk faults under load',

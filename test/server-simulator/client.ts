@@ -23,6 +23,7 @@ export interface Interval {
 
 /** A response in Vault's HTTP format. Nothing checks that the fields of the body are present, or have their types. */
 export interface Response<Data = unknown> extends Interval {
+  readonly requestId: string;
   readonly ok: boolean;
   readonly status: number;
   readonly code: ErrorCode | undefined;
@@ -42,24 +43,27 @@ export interface Response<Data = unknown> extends Interval {
 
 /** Sends one request to a node, without retries. If the node crashes meanwhile, the outcome is unknown. */
 export async function sendRequest<Data>(request: Request): Promise<Response<Data>> {
-  const sentMs = performance.now();
-  const response = await callProcess(request);
+  const [sentMs, requestId] = [performance.now(), randomUUID()];
+  const response = await callProcess(request, requestId);
   const { status, body = '{}', contentType } = toHttpReply(request.operation, request.path, response);
   const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
   loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
   const code = response.kind === 'error' ? response.code : undefined;
   const isRefused = code !== undefined && errorTable[code].refused;
   const fields = contentType === 'application/json' ? JSON.parse(bytes.toString()) : {};
-  return { ...fields, ok: status < 300, status, code, isRefused, body: bytes, sentMs, receivedMs };
+  return { ...fields, requestId, ok: status < 300, status, code, isRefused, body: bytes, sentMs, receivedMs };
 }
 
-async function callProcess({ machine, token = rootToken, data, ...rest }: Request): Promise<UnaryResponse> {
+async function callProcess(
+  { machine, token = rootToken, data, ...rest }: Request,
+  requestId: string,
+): Promise<UnaryResponse> {
   const process = machine?.process;
   if (process?.handle === undefined) return { kind: 'error', code: 'unavailable', messages: ['connection refused'] };
   const request: ApiRequest = {
     data: JSON.parse(JSON.stringify(data)),
     token: token === '' ? undefined : Secret.fromText(token),
-    requestId: randomUUID(),
+    requestId,
     remoteAddress: '127.0.0.1',
     transport: 'http',
     signal: new AbortController().signal,

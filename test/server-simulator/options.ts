@@ -15,6 +15,7 @@ Run whole nodes on virtual time, and check their invariants. Exit with 1 after a
   --keep ID,…           run only these steps
   --verbose             print each step, response and log line
   --mutant NAME         add a deliberate bug, and succeed when a seed detects it
+  --complete            fail if an operation never succeeds, or a kind of fact is unreached without a reason
   --leaks               report asynchronous work that the seed does not control
 `;
 
@@ -32,6 +33,7 @@ export interface RunOptions {
 export interface SearchOptions extends RunOptions {
   readonly firstSeed: number;
   readonly lastSeed: number;
+  readonly requiresCoverage: boolean;
   readonly shrink: string | undefined;
   readonly mutant: string | undefined;
   /** The command with the options that change the meaning of a seed. */
@@ -42,7 +44,16 @@ const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] a
 const replayed = { only: text, nodes: text, namespace: text, rounds: text, steps: text, mutant: text };
 
 export function readOptions(args: string[]): SearchOptions | 'help' {
-  const options = { ...replayed, seeds: text, shrink: text, keep: text, verbose: flag, leaks: flag, help: flag };
+  const options = {
+    ...replayed,
+    seeds: text,
+    shrink: text,
+    keep: text,
+    verbose: flag,
+    leaks: flag,
+    complete: flag,
+    help: flag,
+  };
   const { values } = parseArgs({ args, options });
   if (values.help) return 'help';
   const parse = (name: string, value: string, min = 1, max = 2 ** 40): number =>
@@ -60,6 +71,7 @@ export function readOptions(args: string[]): SearchOptions | 'help' {
     keep: values.keep === '' ? [] : values.keep?.split(',').map((id) => parse('keep', id, 0)),
     isVerbose: values.verbose,
     findsLeaks: values.leaks,
+    requiresCoverage: values.complete,
     shrink: values.shrink,
     mutant: values.mutant,
     command: ['npm run simulate -- server', ...kept].join(' '),

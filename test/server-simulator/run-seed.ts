@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getContext, SimulatedCluster } from './cluster.ts';
+import { watchRoutes } from './coverage.ts';
 import { loadFolder } from './load-folder.ts';
 import type { RunOptions } from './options.ts';
 import { seedEntropy } from './platform/entropy.ts';
@@ -101,6 +102,7 @@ async function runWorkloads(run: Run, chosen: typeof workloads): Promise<void> {
   const { seed, world, parts } = run;
   await withoutDelays(world, async () => {
     await world.cluster.open();
+    watchRoutes(world);
     await world.settle();
     if (world.namespace !== undefined) await world.write(`sys/namespaces/${world.namespace}`, {}, inRoot);
     for (const { name, setUp } of chosen) parts.set(name, await setUp(world, createRandom('setup', seed, name)));

@@ -1,7 +1,12 @@
+import { formatCoverage, listUnreached, reachedFacts, reachedRoutes } from './coverage.ts';
 import { knownFaults } from './known-faults.ts';
 import type { ServerMutant } from './mutant.ts';
 import type { SearchOptions } from './options.ts';
 import { type RunResult, runSeed, type StepResult } from './run-seed.ts';
+import { unreachedFacts } from './unreached-facts.ts';
+
+/** A shorter search reaches too little for a useful report. */
+const coverageSeedsMin = 50;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const isKnown = (name: string): boolean => Object.keys(knownFaults).some((prefix) => name.startsWith(prefix));
@@ -18,15 +23,36 @@ export async function search(options: SearchOptions): Promise<boolean> {
     for (const name of names) seedsByViolation.set(name, [...(seedsByViolation.get(name) ?? []), seed]);
     if (!names.every(isKnown)) failed++;
   }
-  for (const [name, runs] of Map.groupBy(steps, (step) => step.name))
-    if (runs.every(({ failure }) => failure !== undefined))
-      print(`never succeeded: ${name}, in ${runs.length} steps: ${runs.at(-1)?.failure}`);
-  for (const [name, seeds] of seedsByViolation) {
-    print(`${isKnown(name) ? 'known' : 'FAILED'}  ${name}, in ${seeds.length} seeds: ${seeds.slice(0, 10).join()}`);
-    print(`        ${options.command} --seeds ${seeds[0]} --shrink ${name}`);
+  const seeds = options.lastSeed - options.firstSeed + 1;
+  if (seeds >= coverageSeedsMin || options.requiresCoverage) {
+    print(formatCoverage('writing routes', reachedRoutes));
+    print(formatCoverage('kinds of fact', reachedFacts));
   }
-  print(`${options.lastSeed - options.firstSeed + 1 - failed} passed, ${failed} failed`);
-  return failed === 0;
+  const gaps = [...listFailingOperations(steps), ...(options.requiresCoverage ? listUnexplainedFacts() : [])];
+  for (const gap of gaps) print(options.requiresCoverage ? `FAILED  ${gap}` : gap);
+  for (const [name, found] of seedsByViolation) {
+    print(`${isKnown(name) ? 'known' : 'FAILED'}  ${name}, in ${found.length} seeds: ${found.slice(0, 10).join()}`);
+    print(`        ${options.command} --seeds ${found[0]} --shrink ${name}`);
+  }
+  const failures = failed + (options.requiresCoverage ? gaps.length : 0);
+  print(`${seeds - failed} passed, ${failures} failed`);
+  return failures === 0;
+}
+
+function listFailingOperations(steps: readonly StepResult[]): readonly string[] {
+  return [...Map.groupBy(steps, ({ name }) => name)]
+    .filter(([, runs]) => runs.every(({ failure }) => failure !== undefined))
+    .map(([name, runs]) => `never succeeded: ${name}, in ${runs.length} steps: ${runs.at(-1)?.failure}`);
+}
+
+function listUnexplainedFacts(): readonly string[] {
+  const explained = Object.values(unreachedFacts).flat();
+  const missing = listUnreached(reachedFacts).filter((name) => !explained.includes(name));
+  const outdated = explained.filter((name) => reachedFacts.get(name) !== false);
+  return [
+    ...(missing.length > 0 ? [`add an operation, or a reason in unreached-facts.ts, for ${missing.join(', ')}`] : []),
+    ...(outdated.length > 0 ? [`remove from unreached-facts.ts: ${outdated.join(', ')}`] : []),
+  ];
 }
 
 /** Runs seeds until one violates the mutant's invariant, and returns whether one did. */

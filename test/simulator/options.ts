@@ -13,6 +13,7 @@ import { generateFaultAndLoadConfig } from './swarm.ts';
 export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] [--seconds S] [--nodes 3|5|6] [--threads T] [--resume FILE] [--json]
        npm run simulate -- --seed N [--seconds S] [--nodes 3|5|6] [--trace | --minimise] [--lines L] [--state-trace FILE]
                            [--without NAME,…] [--clients C] [--keys K] [--mutant NAME]
+       npm run simulate -- server --help
 
 Runs whole clusters on a virtual clock, network and disk, one for each seed, with faults; then heals them and checks that they agree.
   --seed N          the first seed; default: a fresh one, which is printed

@@ -1,7 +1,17 @@
 // The only lines of the source that a simulation changes.
 import { patchSources } from '../../support/patch-sources.ts';
 
+const publish = (channel: string, message: string): string =>
+  `$& process.getBuiltinModule('diagnostics_channel').channel('simulation.${channel}').publish(${message});`;
+
 patchSources([
+  // coverage.ts observes facts and routes.
+  {
+    module: '/apply/apply-transaction.ts',
+    from: 'updatePluginMountIndex(writer, record.mount);',
+    to: publish('fact', '[engine.decodeFact ?? hostFacts.decode, record.fact]'),
+  },
+  { module: '/pipeline/handle-request.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
   // A database in memory has no files to verify.
   {
     module: '/log/scan-leveldb.ts',

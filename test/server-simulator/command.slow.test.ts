@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { runSimulation } from './run-command.fixture.ts';
+
+const listTraces = ({ output }: { output: string }): readonly string[] => output.match(/^seed \d+: trace \w+/gm) ?? [];
+
+test('a seed has the same trace in another process, whichever seeds ran before it', async () => {
+  const first = await runSimulation('--seeds 1-3 --rounds 1');
+  const second = await runSimulation('--seeds 2-3 --rounds 1 --leaks');
+  expect(second.output).not.toContain('nondeterminism');
+  expect(new Set(listTraces(first).map((line) => line.slice(-16))).size).toBe(3);
+  expect(listTraces(second)).toEqual(listTraces(first).slice(1));
+});
+
+test('shrinks a failure, and prints the command that replays it', async () => {
+  const options = '--mutant request-body-logged --nodes 1 --rounds 1 --steps 30 --seeds 1';
+  const { output } = await runSimulation(`${options} --shrink secret-exposed/log`);
+  expect(output.match(/^ {2}step /gm)?.length ?? 0).toBeLessThanOrEqual(2);
+  const replay = await runSimulation(/^npm run simulate -- server (.+)/m.exec(output)![1]!);
+  expect(replay.output).toContain('VIOLATION secret-exposed/log');
+});
+
+test('--complete fails for a kind of fact without an operation or a reason', async () => {
+  const { code, output } = await runSimulation('--only kv --seeds 1 --nodes 1 --rounds 1 --complete');
+  expect(output).toMatch(/^FAILED .*totp: keyDeleted/m);
+  expect(output).not.toMatch(/^FAILED .*kv: secretWritten/m);
+  expect(code).toBe(1);
+});
