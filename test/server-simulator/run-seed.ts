@@ -1,14 +1,14 @@
 // One run: rounds of concurrent random steps. After each round the faults end, and each workload checks its invariants.
 import { inspect } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
-import { getContext, SimulatedCluster } from './cluster.ts';
+import { diskBytes, getContext, SimulatedCluster } from './cluster.ts';
 import { watchRoutes } from './coverage.ts';
 import { loadFolder } from './load-folder.ts';
 import type { RunOptions } from './options.ts';
 import { seedEntropy } from './platform/entropy.ts';
 import { closeFiles } from './platform/files.ts';
 import { watchRealWork } from './platform/install.ts';
-import { tables } from './platform/memory-level.ts';
+import { diskEvents, tables } from './platform/memory-level.ts';
 import { createRandom } from './platform/random.ts';
 import { loop, runOnVirtualTime, sleep } from './platform/virtual-time.ts';
 import type { Operation, Workload, WorkloadRun } from './workload.ts';
@@ -52,6 +52,7 @@ export async function runSeed(seed: number, options: RunOptions): Promise<RunRes
   const chosen = chooseWorkloads(seed, options.only);
   const world = createWorld(seed, options);
   const run: Run = { seed, options, world, parts: new Map(), steps: [] };
+  world.events.setMaxListeners(0);
   const violations = new Map<string, string>();
   world.events.on('violation', (name, detail) => violations.set(name, violations.get(name) ?? detail));
   if (options.isVerbose) printEvents(world);
@@ -69,6 +70,7 @@ export async function runSeed(seed: number, options: RunOptions): Promise<RunRes
   process.off('uncaughtException', onCrash);
   closeFiles();
   tables.clear();
+  diskEvents.removeAllListeners();
   const names = chosen.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
   const summary = `nodes=${world.cluster.settings.nodes} namespace=${world.namespace ?? 'root'} ${names.join()}`;
   return { summary, steps: run.steps, violations, trace };
@@ -116,25 +118,30 @@ async function runWorkloads(run: Run, chosen: typeof workloads): Promise<void> {
 async function runRounds(run: Run): Promise<void> {
   const { seed, world, parts, options } = run;
   const random = createRandom('steps', seed);
-  const weigh = (kind: 'operations' | 'faults' | 'betweenRounds', weights: readonly number[]): Step[] =>
+  const weigh = (kind: 'operations' | 'faults' | 'eachRound' | 'betweenRounds', weights: readonly number[]): Step[] =>
     [...parts].flatMap(([workload, part]) =>
       Object.entries(part[kind] ?? {}).flatMap(([name, operation]) =>
         Array.from({ length: random.pick(weights) }, (): Step => [`${workload}.${name}`, operation]),
       ),
     );
-  const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 0, 1])];
-  const between = weigh('betweenRounds', [0, 1, 1]);
-  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0.02, 0.06]) : 0];
+  const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 1])];
+  const [eachRound, between] = [weigh('eachRound', [1]), weigh('betweenRounds', [1])];
+  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0.02, 0.05, 0.1]) : 0];
   let count = 0;
   for (let round = 0; round < options.rounds; round++) {
     const pending: Promise<void>[] = [];
+    const positions = new Map(eachRound.map((step) => [step, random.between(0.1, 0.7) * options.steps]));
     while (pending.length < options.steps) {
+      for (const [step, at] of positions)
+        if (at <= pending.length && positions.delete(step)) pending.push(runStep(run, count++, step));
       const isFault = random.chance(faultRate);
       const step = random.pick(isFault ? faults : operations);
       // Sometimes up to ten clients do the same thing at once, as Terraform does.
       for (let copies = !isFault && random.chance(0.1) ? random.pick([2, 4, 10]) : 1; copies > 0; copies--)
         pending.push(runStep(run, count++, step));
-      await sleep(random.between(0, 2 * pauseMs));
+      // Clients slow down during an outage, which would otherwise refuse most of a round.
+      const isWritable = world.cluster.leader?.freeBytes === diskBytes;
+      await sleep(random.between(0, 2 * (isWritable ? pauseMs : 400)));
     }
     await Promise.all(pending);
     await withoutDelays(world, async () => {

@@ -23,6 +23,8 @@ export interface WorkloadRun {
   readonly operations?: Operations;
   /** Rare operations, which many seeds omit. Each must end its fault before it returns. */
   readonly faults?: Operations;
+  /** Each of these runs once in each round, beside the other steps. */
+  readonly eachRound?: Operations;
   /** At most one of these runs after a round, alone and on a healthy cluster. */
   readonly betweenRounds?: Operations;
   /** Reads the leader's state after each step. Use it for violations that a later write would repair. */

@@ -1,41 +1,52 @@
-// Restores and rewinds.
+// Restores and rewinds. Oracles accept more after them, so many seeds have none.
 import { Readable } from 'node:stream';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import type { Response } from '../client.ts';
+import { retry, writeLocally } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
-import type { Workload } from '../workload.ts';
-import { anonymous, dayMs, inRoot, type Rollback, type World } from '../world.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { dayMs, inRoot, pickRecent, requireOk, type Rollback, type World } from '../world.ts';
 
 const snapshotPath = 'sys/storage/raft/snapshot';
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async (world) => {
-    let snapshot: Response | undefined;
-    const save = async (): Promise<void> => {
-      snapshot = await world.read(snapshotPath, {}, { ...inRoot, machine: world.cluster.leader });
+  setUp: async (world, choices) => {
+    const snapshots: Response[] = [];
+    const save = async (): Promise<unknown> => snapshots.push(await retry(() => world.read(snapshotPath, {}, inRoot)));
+    const restore: Operation = (random) =>
+      restoreSnapshot(world, pickRecent(random, random.chance(0.8) ? snapshots.slice(-1) : snapshots));
+    const restoreUnderLoad: Operation = async (random, id) => {
+      await save();
+      await sleep(random.pick([200, 1_000, 3_000]));
+      if (random.chance(0.6)) await restore(random, id);
     };
+    const rewind: Operation = (random) => rewindTime(world, random.pick([0.1, 0.1, 3, 40, 400]) * dayMs);
+    const [hasRestores, hasRewinds] = [choices.chance(0.5), choices.chance(0.2)];
     return {
-      faults: { save },
-      betweenRounds: {
-        restore: () => (snapshot === undefined ? save() : restore(world, snapshot)),
-        rewind: (random) => rewind(world, random.pick([0.1, 3, 40, 400]) * dayMs),
-      },
+      eachRound: hasRestores ? choices.pick([{ save }, { restoreUnderLoad }]) : {},
+      betweenRounds: { ...(hasRestores && { restore }), ...(hasRewinds && { rewind }) },
     };
   },
 };
 
-async function restore({ cluster, rollbacks, write, settle }: World, snapshot: Response): Promise<void> {
+async function restoreSnapshot({ cluster, rollbacks, call, write }: World, snapshot: Response): Promise<void> {
   const rollback: Rollback = { kind: 'restore', recoveryPointMs: snapshot.sentMs, endMs: Number.POSITIVE_INFINITY };
   rollbacks.push(rollback);
-  await write(snapshotPath, {}, { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) });
-  rollback.endMs = performance.now();
-  await settle();
-  await write('sys/leases/resume', {}, inRoot);
+  const upload = { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) };
+  const response = await call('write', snapshotPath, {}, upload);
+  if (response.ok) rollback.endMs = response.receivedMs;
+  if (response.isRefused) rollbacks.splice(rollbacks.indexOf(rollback), 1);
+  else {
+    // Once a later write has committed, a restore with an unknown outcome has taken effect or never will.
+    if (!response.ok) rollback.endMs = (await retry(() => write('sys/rotate', {}, inRoot))).receivedMs;
+    await retry(() => write('sys/leases/resume', {}, inRoot));
+  }
+  requireOk(response, snapshotPath);
 }
 
 /** All machines boot with a wrong clock. The operator corrects it, and rewinds the cluster's time. */
-async function rewind({ cluster, rewindsMs, write, settle }: World, errorMs: number): Promise<void> {
+async function rewindTime(world: World, errorMs: number): Promise<void> {
+  const { cluster, rewindsMs, settle } = world;
   rewindsMs.push(performance.now());
   for (const machine of cluster.machines) {
     cluster.crash(machine);
@@ -46,9 +57,6 @@ async function rewind({ cluster, rewindsMs, write, settle }: World, errorMs: num
   await sleep(4_000);
   for (const machine of cluster.machines) machine.clockErrorMs = 0;
   await settle();
-  const machine = cluster.leader;
-  if (machine === undefined) throw new Error('a healthy cluster has no leader');
-  await withProofFile(machine.config.dataDirectory, (key) =>
-    write('sys/time/rewind', { key }, { ...inRoot, ...anonymous, machine }),
-  );
+  if (cluster.leader === undefined) throw new Error('a healthy cluster has no leader');
+  await writeLocally(world, cluster.leader, 'sys/time/rewind');
 }

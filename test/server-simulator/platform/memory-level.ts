@@ -1,8 +1,9 @@
 // LevelDB in memory, with the batches that a power failure can lose.
+import { EventEmitter } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { waitForSync, withDiskDelay } from './files.ts';
-import { loop } from './virtual-time.ts';
+import { currentProcess, loop } from './virtual-time.ts';
 
 const require = createRequire(import.meta.url);
 const abstract = createRequire(require.resolve('level'))('abstract-level');
@@ -45,6 +46,9 @@ class Table {
 
 /** The databases of the current run, by directory. */
 export const tables = new Map<string, Table>();
+
+/** Reports the start of each fsync of a database. */
+export const diskEvents = new EventEmitter<{ sync: [machine: unknown] }>().setMaxListeners(0);
 
 /** Loses some of the last unsynced batches of each database below `directory`. */
 export function losePower(directory: string): void {
@@ -115,6 +119,7 @@ const writeRows = withDiskDelay(async (table: Table, rows: readonly Row[], { syn
   const undo = rows.map((row) => table.set(row));
   table.unsynced.push(undo);
   if (sync !== true) return;
+  diskEvents.emit('sync', currentProcess.getStore()?.machine);
   await waitForSync();
   table.unsynced.splice(0, table.unsynced.indexOf(undo) + 1);
 });

@@ -22,6 +22,9 @@ const setRealImmediate = setImmediate;
 
 export const currentProcess = new AsyncLocalStorage<VirtualProcess | undefined>();
 
+/** Runs a function outside every node's process. */
+export const runAsClient = AsyncLocalStorage.snapshot();
+
 const createLoop = (seed: number) => ({
   scheduler: new EventScheduler(),
   /** Draws delays, and other choices that belong to no step. */

@@ -1,0 +1,39 @@
+// What the faults share: their timing, and the requests of an operator who does not give up.
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import type { SeededRandom } from '../simulator/random.ts';
+import type { Request, Response } from './client.ts';
+import type { Machine } from './cluster.ts';
+import { diskEvents } from './platform/memory-level.ts';
+import { schedule, sleep } from './platform/virtual-time.ts';
+import { anonymous, inRoot, minuteMs, RequestFailure, type World } from './world.ts';
+
+/** Waits up to two seconds for a moment at which a write is at risk: the leader's fsync or the acknowledgement. */
+export async function waitForWrite({ cluster, events }: World, random: SeededRandom): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const onSync = (machine: unknown): unknown => machine === cluster.leader && resolve();
+  const onResponse = ({ operation }: Request, { ok }: Response): unknown => ok && operation === 'write' && resolve();
+  if (random.chance(0.6)) diskEvents.on('sync', onSync);
+  else events.on('response', onResponse);
+  schedule(random.between(0, 2_000), resolve);
+  await promise;
+  diskEvents.off('sync', onSync);
+  events.off('response', onResponse);
+}
+
+/** Repeats an attempt while it throws a `RequestFailure`. Faults end, so three minutes of failures are a violation. */
+export async function retry<T>(attempt: () => T | Promise<T>): Promise<T> {
+  for (const deadlineMs = performance.now() + 3 * minuteMs; ; await sleep(300))
+    try {
+      return await attempt();
+    } catch (cause) {
+      if (!(cause instanceof RequestFailure)) throw cause;
+      if (performance.now() > deadlineMs) throw new Error(`the operator cannot finish: ${cause.message}`, { cause });
+    }
+}
+
+/** Sends a write that is authorized by access to a machine's data directory. */
+export function writeLocally<Data>({ write }: World, machine: Machine, path: string): Promise<Response<Data>> {
+  return withProofFile(machine.config.dataDirectory, (key) =>
+    write<Data>(path, { key }, { ...inRoot, ...anonymous, machine }),
+  );
+}
