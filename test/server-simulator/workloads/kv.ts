@@ -1,34 +1,123 @@
-// Invariant: a read returns the last acknowledged write, or one that ran beside it.
+// Invariants: a read returns the last acknowledged write, or one that ran beside it. A version is written once, and is
+// readable unless it is deleted or destroyed.
+import type { Response } from '../client.ts';
 import { Register } from '../register.ts';
-import type { Workload } from '../workload.ts';
-import { requireOk } from '../world.ts';
+import { createScripts, isAccepted, isDurable } from '../script.ts';
+import type { Operations, Workload } from '../workload.ts';
+import { minuteMs, pickRecent, type World } from '../world.ts';
+
+type Secret = { data: { [field: string]: string } };
+
+const script = `
+  write a value=1
+  write dir/b value=2
+  delete dir/b
+  ! read dir/b
+  write sys/mounts/$mount/tune options={"version":"2"}
+  read data/a -> data.value=1 metadata.version=1
+  write (config|metadata/a) max_versions=2 cas_required=true
+  patch metadata/a custom_metadata={"owner":"a"} rotation_period=24h
+  ! (write|patch) data/a data={"value":2}
+  ! (write|patch) data/a data={"value":2} options={"cas":(0|2)}
+  write data/a data={"value":2} options={"cas":1}
+  patch data/a data={"value":null,"other":3} options={"cas":2}
+  ! read data/a version=1
+  read data/a version=2 -> data.value=2
+  read data/a -> data.value= data.other=3 time:metadata.created_time
+  read subkeys/a -> subkeys.other=
+  delete data/a
+  ! patch data/a data={} options={"cas":3}
+  ! write import/a created_time=$time updated_time=$time versions={"3":{"created_time":"$time","data":{}}}
+  write import/b created_time=$time updated_time=$time versions={"3":{"created_time":"$time","data":{}}}
+  delete metadata/a
+  ! read data/a version=2
+  list metadata -> keys=b`;
 
 export const workload: Workload = {
   setUp: async (world) => {
     const { call, write, remove, fail } = world;
     await write('sys/mounts/kv', { type: 'kv-v2' });
-    const secrets = ['a', 'b', 'c'].map((name) => ({ name, register: new Register(world, '') }));
-    const read = async ({ name, register }: (typeof secrets)[number]): Promise<void> => {
-      const response = await call<{ data: { value: string } }>('read', `kv/data/${name}`);
-      const value = response.status === 404 ? '' : requireOk(response).data.data.value;
+    await write('kv/data/patched', { data: {} });
+    await write('kv/metadata/versioned', { max_versions: 500 });
+    await write('kv/metadata/expiring', { delete_version_after: '5m' });
+    await write('kv/data/expiring', { data: {} });
+    const [scripts, expiredMs] = [createScripts(world, 'kv', script), world.cluster.wallMs + 6 * minuteMs];
+    const fields = ['a', 'b', 'patched', 'patched', 'patched'].map((name, key) => ({
+      name,
+      key,
+      register: new Register(world, ''),
+    }));
+    const read = async ({ name, key, register }: (typeof fields)[number]): Promise<void> => {
+      const response = await call<Secret>('read', `kv/data/${name}`);
+      const value = isAccepted(response) ? (response.data.data[key] ?? '') : '';
       const possible = register.listPossible(response);
       if (!possible.includes(value)) fail('lost-write/kv', `${name} is "${value}", not one of ${possible.join()}`);
     };
     return {
       operations: {
         write: (random, id) => {
-          const [{ name, register }, value] = [random.pick(secrets), `kv-secret-value-${id}`];
+          const [{ name, key, register }, value] = [random.pick(fields), `kv-secret-value-${id}`];
+          const operation = name === 'patched' ? 'patch' : 'write';
           world.secrets.add(value);
-          return register.write(value, () => call('write', `kv/data/${name}`, { data: { value } }));
+          return register.write(value, () => call(operation, `kv/data/${name}`, { data: { [key]: value } }));
         },
         delete: (random) => {
-          const { name, register } = random.pick(secrets);
+          const { name, register } = random.pick(fields.slice(0, 2));
           return register.write('', () => call('delete', `kv/${random.pick(['data', 'metadata'])}/${name}`));
         },
-        read: (random) => read(random.pick(secrets)),
+        read: (random) => read(random.pick(fields)),
+        ...createVersionOperations(world),
       },
-      check: () => Promise.all(secrets.map(read)),
-      finish: () => remove('sys/mounts/kv'),
+      eachRound: { runScript: scripts.run },
+      check: async () => {
+        await Promise.all(fields.map(read));
+        if (world.cluster.wallMs > expiredMs && (await call('read', 'kv/data/expiring')).ok) fail('kv-version/expired');
+      },
+      finish: () => scripts.finish().then(() => remove('sys/mounts/kv')),
     };
   },
 };
+
+function createVersionOperations(world: World): Operations {
+  const { call, read, write, fail, cluster } = world;
+  const path = 'kv/data/versioned';
+  const written: (Response<{ version: number }> & { value: string })[] = [];
+  const listDurable = (): typeof written => written.filter((one) => isDurable(world, one));
+  // A rollback reuses version numbers, so a flag belongs to a number and not to a write.
+  const flags: { [name: string]: Register<boolean> } = {};
+  const getFlag = (name: string, version: number) => (flags[name + version] ??= new Register(world, false));
+  const add = async (value: string, options: object, idempotencyKey?: string) => {
+    const response = await write<{ version: number }>(path, { data: { value }, options }, { idempotencyKey });
+    written.push({ ...response, value });
+    return response;
+  };
+  const verify = async (one: (typeof written)[number]): Promise<void> => {
+    const { version } = one.data;
+    const response = await call<Secret>('read', path, { version });
+    const possible = ['delete', 'destroy'].map((name) => getFlag(name, version).listPossible(response));
+    const isRight = isAccepted(response)
+      ? response.data.data['value'] === one.value && possible.every((values) => values.includes(false))
+      : possible.flat().includes(true);
+    if (!isRight && isDurable(world, one)) fail('kv-version/read', `version ${version}: ${response.body.toString()}`);
+  };
+  return {
+    checkAndSet: async (_, id) => {
+      const cas = (await read<{ current_version: number }>('kv/metadata/versioned')).data.current_version;
+      const { version } = (await add(`${id}`, { cas })).data;
+      if (version !== cas + 1) fail('kv-version/check-and-set', `cas=${cas} wrote version ${version}`);
+    },
+    repeatWrite: async (random, id) => {
+      const [startMs, send] = [cluster.wallMs, () => add(`${id}`, {}, `kv-${id}`)];
+      const both = random.chance(0.5) ? await Promise.all([send(), send()]) : [await send(), await send()];
+      const isRemembered = cluster.wallMs < startMs + 9 * minuteMs && isDurable(world, ...both);
+      if (isRemembered && both[0]?.data.version !== both[1]?.data.version) fail('kv-version/idempotency', `kv-${id}`);
+    },
+    changeVersion: async (random) => {
+      const [one, action] = [pickRecent(random, listDurable()), random.pick(['delete', 'undelete', 'destroy'])];
+      const send = () => call('write', `kv/${action}/versioned`, { versions: [one.data.version] });
+      await getFlag(action.replace('un', ''), one.data.version).write(action !== 'undelete', send);
+      await verify(one);
+    },
+    readVersion: (random) => verify(pickRecent(random, listDurable())),
+  };
+}

@@ -1,0 +1,101 @@
+import type { SeededRandom } from '../simulator/random.ts';
+import type { Interval, Response } from './client.ts';
+import type { Operation } from './workload.ts';
+import { RequestFailure, requireOk, type World } from './world.ts';
+
+/**
+ * Prepares scripts: sequences of requests with known results, in the manner of Go's script tests. Each runs in a new
+ * mount, beside other steps and faults, until it has completed once. A line has this form:
+ *
+ *     [!] OPERATION PATH [FIELD=VALUE…] [-> FIELD=EXPECTED… VARIABLE:FIELD…]
+ *
+ * `!` requires a rejection. A path is relative to the mount unless it starts with `sys/`. `(a|b)` is a random choice.
+ * `$name` is a variable, or the latest response field of that name. A value that starts with a bracket or quote is JSON.
+ *
+ * @param type - The type of the mounts. A violation is named `rule/TYPE`.
+ */
+export function createScripts(
+  world: World,
+  type: string,
+  ...scripts: readonly string[]
+): { readonly run: Operation; readonly finish: () => Promise<void> } {
+  const [pending, mounts] = [new Set(scripts), new Set<string>()];
+  return {
+    run: async (random, id) => {
+      if (pending.size === 0) throw new RequestFailure('no script remains');
+      const [script, mount] = [random.pick([...pending]), `${type}-script-${id}`];
+      const run = { world, type, random, sentMs: performance.now(), variables: new Map([['mount', mount]]) };
+      pending.delete(script);
+      mounts.add(mount);
+      try {
+        await world.write(`sys/mounts/${mount}`, { type });
+        for (const line of script.trim().split(/\n\s*/)) await runLine(run, line);
+      } catch (error) {
+        pending.add(script);
+        throw error;
+      }
+    },
+    finish: async () => {
+      for (const mount of mounts) await world.remove(`sys/mounts/${mount}`);
+    },
+  };
+}
+
+/**
+ * Returns true for a success, and false if the handler has rejected the request.
+ *
+ * @throws {RequestFailure} For any other error, which a fault may have caused.
+ */
+export function isAccepted(response: Response): boolean {
+  return ![400, 404].includes(response.status) && requireOk(response).ok;
+}
+
+/** Reports whether no rollback can have undone what the requests wrote or read. */
+export function isDurable({ listRollbacks }: World, ...requests: readonly Interval[]): boolean {
+  return requests.every((request) => listRollbacks(request).length === 0);
+}
+
+interface ScriptRun {
+  readonly world: World;
+  readonly type: string;
+  readonly random: SeededRandom;
+  readonly sentMs: number;
+  readonly variables: Map<string, string>;
+}
+
+async function runLine({ world, type, random, sentMs, variables }: ScriptRun, template: string): Promise<void> {
+  const line = template.replaceAll(/\(([^()]*\|[^()]*)\)/g, (_, choices: string) => random.pick(choices.split('|')));
+  const [request = '', results] = line.replace(/^! /, '').split(' -> ');
+  const [verb, path = '', ...fields] = request.split(' ');
+  const expand = (text: string): string => text.replaceAll(/\$(\w+)/g, (_, name) => variables.get(name) ?? name);
+  const data = fields.map((field) => {
+    const [name, value = ''] = field.split(/=(.*)/);
+    return [name, /^["[{]/.test(value) ? JSON.parse(expand(value).replaceAll('\n', '\\n')) : expand(value)];
+  });
+  const operation = (['read', 'list', 'patch', 'delete'] as const).find((one) => one === verb) ?? 'write';
+  const target = expand(path.startsWith('sys/') ? path : `$mount/${path}`);
+  const response = await world.call(operation, target, Object.fromEntries(data));
+  const fail = (actual: string): never => {
+    if (isDurable(world, { ...response, sentMs })) world.fail(`rule/${type}`, `${line}: ${actual}`);
+    throw new RequestFailure(line);
+  };
+  if (isAccepted(response) === line.startsWith('!')) fail(`${response.status} ${response.errors?.join()}`);
+  const received = new Map(listFields({ ...Object(response.data), lease_id: response.lease_id || undefined }));
+  for (const result of results?.split(' ') ?? []) {
+    const [name = '', sign, value = ''] = result.split(/([=:])(.*)/);
+    if (sign === ':') variables.set(name, received.get(value) ?? fail(`${value} is missing`));
+    else if ((received.get(name) ?? '') !== expand(value)) fail(`${name} is ${received.get(name)}`);
+  }
+  for (const [name, value] of received) if (name !== 'mount') variables.set(name, value);
+}
+
+/** Lists the fields of an object at any depth, with names such as `metadata.version`. */
+function listFields(value: object, prefix = ''): [name: string, value: string][] {
+  return Object.entries(value).flatMap(([name, field]): [string, string][] => {
+    if (field === undefined || field === null) return [];
+    return [
+      [prefix + name, String(field)],
+      ...(typeof field === 'object' ? listFields(field, `${prefix}${name}.`) : []),
+    ];
+  });
+}

@@ -1,0 +1,174 @@
+// Invariants: an account ends with its lease or token, and not earlier. Static and root passwords work and rotate.
+import type { Response } from '../client.ts';
+import { createScripts, isDurable } from '../script.ts';
+import { SimulatedDatabase } from '../simulated-database.ts';
+import type { Operations, Workload } from '../workload.ts';
+import { allow, type Credential, minuteMs, pickRecent, type World } from '../world.ts';
+
+type Account = { username: string; password: string };
+
+interface Lease extends Response<Account> {
+  readonly holder: Credential | undefined;
+  /** The issuance and the renewals, each with the wall time until which it promises the account. */
+  readonly grants: (Response & { readonly untilMs: number })[];
+  /** The wall time at which the maximum TTL has passed. */
+  readonly limitMs: number;
+  latestExpiryMs: number;
+  mayBeRevoked?: true;
+  revocation?: Response;
+}
+
+const ttlsSeconds = [600, 86_400];
+/** The last name resembles that of a leased account, but the cluster did not create it. */
+const permanentNames = ['admin', 'app', 'blue', 'green', 'v-root-600-abcdefghij0123456789-1700000000'];
+const [plugin_name, connection_url] = [
+  'postgresql-database-plugin',
+  'postgresql://{{username}}:{{password}}@127.0.0.1/a',
+];
+const connection = { plugin_name, connection_url, username: 'admin', password: 'initial', allowed_roles: '*' };
+
+const script = `
+  write import/config/a plugin_name=${plugin_name} connection_url=${connection_url} username=a password=a allowed_roles=a
+  read config/a -> connection_details.password=
+  write import/static-roles/a db_name=a username=b rotation_period=1h password=b last_rotation_ms=1
+  read static-creds/a -> password=b
+  delete static-roles/a
+  ! read static-creds/a
+  delete config/a`;
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { write, remove, fail } = world;
+    const [database, scripts] = [new SimulatedDatabase(world.secrets), createScripts(world, 'database', script)];
+    const [{ passwords }, leases] = [database, new Array<Lease>()];
+    for (const name of permanentNames) passwords.set(name, connection.password);
+    await configure(world);
+    const changes: readonly (readonly [path: string, data?: object])[] = [
+      ...['rotate-role/app', 'rotate-role/blue', 'rotate-root/pg', 'reset/pg', 'try/pg/600'].map(
+        (path) => [path] as const,
+      ),
+      ['static-roles/app', { rotation_period: '10m' }],
+      ['static-roles/app', { rotation_period: '20m' }],
+      ['config/pg', { rotation_schedule: '0 */3 * * *', rotation_window: '1h' }],
+    ];
+    let checkedRollbacks = 0;
+    return {
+      operations: {
+        ...createLeaseOperations(world, database, leases),
+        change: (random) => {
+          const [path, data] = random.pick(changes);
+          if (random.chance(0.15)) database.unreliableUntilMs = performance.now() + 1_000;
+          return write(`db/${path}`, data);
+        },
+      },
+      eachRound: { runScript: scripts.run },
+      check: async () => {
+        // A restore brings back old passwords, which the operator must replace.
+        if (world.rollbacks.slice(checkedRollbacks).some(({ kind }) => kind === 'restore'))
+          await world.eventually(() => replacePasswords(world, database));
+        checkedRollbacks = world.rollbacks.length;
+        await checkPasswords(world, database);
+        await checkLeases(world, database, leases);
+      },
+      finish: async () => {
+        const countLeases = async () =>
+          (await Promise.all(ttlsSeconds.map((ttl) => world.list(`sys/leases/lookup/db/creds/${ttl}`)))).flat().length;
+        const hasNoOrphan = async () => passwords.size <= permanentNames.length + (await countLeases());
+        await world.settle(11 * minuteMs);
+        await world.eventually(hasNoOrphan, 11 * minuteMs);
+        await write('db/config/pg', { allowed_roles: 'app,blue' });
+        if ((await world.call('read', 'db/creds/600')).ok) fail('database/disallowed-role');
+        for (const path of ['db/roles/86400', 'db/config/pg', 'sys/mounts/db', 'sys/policies/acl/db'])
+          await remove(path);
+        const names = [...passwords.keys()].join();
+        if (names !== permanentNames.join()) fail('database/final-accounts', names);
+        await scripts.finish();
+      },
+    };
+  },
+};
+
+async function configure({ write }: World): Promise<void> {
+  await write('sys/mounts/db', { type: 'database' });
+  await write('sys/policies/acl/db', allow('db/creds/*'));
+  await write('db/config/pg', connection);
+  const [db_name, creation_statements] = ['pg', `CREATE ROLE "{{name}}" PASSWORD '{{password}}'`];
+  for (const ttl of ttlsSeconds)
+    await write(`db/roles/${ttl}`, { db_name, creation_statements, default_ttl: ttl, max_ttl: 2 * ttl });
+  await write('db/static-roles/app', { db_name, username: 'app', rotation_period: '10m' });
+  const schedule = { rotation_schedule: '0 */3 * * *', rotation_window: '1h' };
+  await write('db/static-roles/blue', { db_name, username: 'blue', second_username: 'green', ...schedule });
+}
+
+function createLeaseOperations(world: World, { passwords }: SimulatedDatabase, leases: Lease[]): Operations {
+  const { read, write, fail, cluster } = world;
+  return {
+    createAccount: async (random) => {
+      const login =
+        random.chance(0.3) &&
+        (await write('auth/token/create', { policies: ['db'], ttl: random.pick(['20m', '72h']) }));
+      const holder = login ? world.addToken('database token', login.auth.client_token, []) : undefined;
+      const [ttl, startMs] = [random.pick(ttlsSeconds), cluster.wallMs];
+      const response = await read<Account>(`db/creds/${ttl}`, {}, holder && { token: holder.token });
+      const grants = [{ ...response, untilMs: startMs + response.lease_duration * 1_000 }];
+      const latestExpiryMs = cluster.wallMs + ttl * 1_000;
+      leases.push({ ...response, holder, grants, latestExpiryMs, limitMs: latestExpiryMs + ttl * 1_000 });
+    },
+    renew: async (random) => {
+      const [lease, startMs] = [pickRecent(random, leases), cluster.wallMs];
+      lease.latestExpiryMs = lease.limitMs;
+      const response = await write('sys/leases/renew', { lease_id: lease.lease_id, increment: '100h' });
+      const untilMs = startMs + response.lease_duration * 1_000;
+      lease.grants.push({ ...response, untilMs });
+      if (untilMs > lease.limitMs + minuteMs) fail('database/exceeds-max-ttl', lease.lease_id);
+    },
+    revoke: async (random) => {
+      const [lease, sync] = [pickRecent(random, leases), random.chance(0.5)];
+      if (lease.holder && random.chance(0.7))
+        return void (await write('auth/token/revoke', { token: lease.holder.token }));
+      lease.mayBeRevoked = true;
+      lease.revocation = await write('sys/leases/revoke', { lease_id: lease.lease_id, sync });
+      // A lease that ends during the creation of its account leaves that account to the scan for orphans.
+      const isLongLived = lease.holder === undefined && lease.lease_duration > 3_600;
+      if (sync && isLongLived && isDurable(world, lease) && passwords.has(lease.data.username))
+        fail('database/account-outlives-lease', lease.lease_id);
+    },
+  };
+}
+
+async function checkLeases(world: World, { passwords }: SimulatedDatabase, leases: readonly Lease[]): Promise<void> {
+  const ended: string[] = [];
+  for (const lease of leases) {
+    const { data, holder, grants, revocation, sentMs } = lease;
+    const [works, nowMs] = [passwords.get(data.username) === data.password, world.cluster.wallMs];
+    const hasHolder = (await holder?.use())?.status !== 403;
+    if (!hasHolder || nowMs > lease.latestExpiryMs || (revocation && isDurable(world, revocation)))
+      ended.push(data.username);
+    // A rollback can bring back a token whose revocation has dropped the account.
+    const wasAlwaysHeld = hasHolder && (holder === undefined || world.rollbacks.every(({ endMs }) => endMs < sentMs));
+    const isPromised = grants.some((grant) => nowMs + minuteMs < grant.untilMs && isDurable(world, lease, grant));
+    if (!works && isPromised && wasAlwaysHeld && !lease.mayBeRevoked && world.rewindsMs.every((ms) => ms < sentMs))
+      world.fail('database/account-ends-early', lease.lease_id);
+  }
+  const findLeft = () => ended.find((name) => passwords.has(name));
+  if (!(await world.eventually(() => !findLeft(), 5 * minuteMs)))
+    world.fail('database/account-outlives-lease', findLeft());
+}
+
+async function checkPasswords({ call, eventually, fail }: World, { passwords }: SimulatedDatabase): Promise<void> {
+  const works = async (role: string): Promise<boolean> => {
+    const { ok, data } = await call<Account>('read', `db/static-creds/${role}`);
+    return ok && passwords.get(data.username) === data.password;
+  };
+  for (const role of ['app', 'blue']) if (!(await eventually(() => works(role)))) fail('database/wrong-password', role);
+  // A rotation also proves that the cluster has the root password.
+  const before = passwords.get('app');
+  if (!(await eventually(() => passwords.get('app') !== before, 11 * minuteMs))) fail('database/stops-rotating');
+}
+
+async function replacePasswords({ call }: World, { passwords }: SimulatedDatabase): Promise<boolean> {
+  passwords.set('admin', connection.password);
+  const responses = [await call('write', 'db/config/pg', connection)];
+  for (const role of ['app', 'blue']) responses.push(await call('write', `db/rotate-role/${role}`));
+  return responses.every(({ ok }) => ok);
+}
