@@ -141,6 +141,17 @@ export function requireOk<Data>(response: Response<Data>, subject = 'a request')
   return response;
 }
 
+/** Repeats requests on a healthy cluster, and reports `violation` if they keep failing. */
+export async function expectSuccess(world: World, violation: string, send: () => Promise<unknown>): Promise<void> {
+  let failure = '';
+  const onFailure = (error: unknown): boolean => {
+    if (!(error instanceof RequestFailure)) throw error;
+    failure = error.message;
+    return false;
+  };
+  if (!(await world.eventually(() => send().then(() => true, onFailure), minuteMs))) world.fail(violation, failure);
+}
+
 /** Picks one of the latest items, so that steps collide. Ends the step if there is none. */
 export function pickRecent<T>(random: SeededRandom, items: readonly T[]): T {
   if (items.length === 0) throw new RequestFailure('nothing to pick');

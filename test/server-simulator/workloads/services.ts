@@ -1,0 +1,295 @@
+// Invariants: a service logs in only from its place, and obtains its needs and nothing else. A move, a deletion and a
+// host's removal revoke its credentials, and leave no derived object. See docs/design/services.md.
+import { randomUUID, X509Certificate } from 'node:crypto';
+import type { SeededRandom } from '../../simulator/random.ts';
+import type { Interval, Response } from '../client.ts';
+import { Register } from '../register.ts';
+import {
+  allowTeam,
+  enableCa,
+  enableJobs,
+  enableServiceMounts,
+  enrollHost,
+  type Host,
+  type Login,
+  mintSvid,
+  removeHosts,
+  toRunsOn,
+} from '../service-client.ts';
+import type { Operations, Workload } from '../workload.ts';
+import { createLogin, dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+
+interface Definition {
+  readonly place: string;
+  readonly secret: string;
+}
+
+interface Service {
+  readonly name: string;
+  readonly definition: Register<Definition | undefined>;
+  /** The last acknowledged place. It only guides the choice of arguments. */
+  place: string;
+}
+
+interface Site {
+  readonly world: World;
+  readonly services: readonly Service[];
+  readonly hosts: (Host & Interval)[];
+  /** The names of the hosts whose removal was requested. */
+  readonly removed: string[];
+  readonly tokens: { readonly service: Service; readonly token: string }[];
+  /** The places that the owner record allows. */
+  readonly allowed: Register<readonly string[]>;
+  readonly signJob: (place: string, role: string) => Login;
+  readonly logInMember: () => Promise<Response['auth']>;
+}
+
+const groups = ['shop-web', 'shop-batch'];
+const places = [...groups, 'acme/shop@main', 'acme/shop@next'];
+const secrets = ['shop-kv/a', 'shop-kv/b'];
+const recordPath = 'sys/service-owners/shop';
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { write, remove } = world;
+    const mounts = [
+      ...(await enableServiceMounts(world)),
+      'sys/mounts/shop-kv',
+      'sys/mounts/shop-ca',
+      'sys/auth/shop-jobs',
+    ];
+    await write('sys/mounts/shop-kv', { type: 'kv' });
+    for (const path of secrets) await write(path, { value: path });
+    await enableCa(world, 'shop-ca');
+    const [signJob, logInMember] = [await enableJobs(world, 'shop-jobs'), await createLogin(world, 'merchant', 'none')];
+    const { entity_id } = await logInMember();
+    await write('sys/policies/acl/shop', allowTeam('sys/services/shop-*', 'shop-kv/*', 'shop-ca/issue/web'));
+    await write('identity/group/name/shop', { policies: ['shop'], member_entity_ids: [entity_id] });
+    const services = ['shop-cart', 'shop-mail'].map(
+      (name): Service => ({ name, place: '', definition: new Register<Definition | undefined>(world, undefined) }),
+    );
+    const allowed = new Register<readonly string[]>(world, places);
+    const site: Site = { world, services, allowed, signJob, logInMember, hosts: [], removed: [], tokens: [] };
+    for (const service of services) await declare(site, service, { place: 'shop-web', secret: 'shop-kv/a' });
+    return {
+      operations: { ...manageServices(site), ...runServices(site) },
+      check: async () => {
+        for (const service of services) await checkDelivery(site, service);
+      },
+      finish: async () => {
+        await remove(recordPath);
+        await checkRestriction(site);
+        await Promise.all(services.map(({ name }) => remove(`sys/services/${name}`)));
+        await removeHosts(world, groups);
+        await checkNothingRemains(world);
+        const member = [`identity/entity/id/${entity_id}`, 'sys/policies/acl/merchant'];
+        for (const path of [...mounts, ...member, 'identity/group/name/shop', 'sys/policies/acl/shop'])
+          await remove(path);
+      },
+    };
+  },
+};
+
+function manageServices(site: Site): Operations {
+  const { world, services, hosts, removed, allowed } = site;
+  const { call, read, write, revoke } = world;
+  return {
+    declare: (random) => {
+      const service = random.pick(services);
+      const place = random.pick([service.place, ...groups, ...places]);
+      return declare(site, service, { place, secret: random.pick(secrets) });
+    },
+    delete: async (random) => {
+      const service = random.pick(services);
+      const path = `sys/services/${service.name}`;
+      await revoke(service.name, { kind: 'service-deletion', survivesRestore: true }, async () => {
+        // Deleting a service that a rollback has lost succeeds, but revokes nothing.
+        const found = await read(path);
+        const response = await service.definition.write(undefined, () => call('delete', path));
+        if (world.rollbacks.some(({ endMs }) => endMs >= found.sentMs)) throw new RequestFailure('a rollback ran');
+        return response;
+      });
+      if (random.chance(0.7)) await declare(site, service, { place: service.place, secret: random.pick(secrets) });
+    },
+    limitPlaces: (random) => {
+      if (random.chance(0.4)) return allowed.write(places, () => call('delete', recordPath));
+      const chosen = places.toSpliced(random.below(places.length), 1);
+      return allowed.write(chosen, () =>
+        call('write', recordPath, { runs_on: chosen.map((one) => toRunsOn(one, 'shop-jobs')) }),
+      );
+    },
+    diagnose: (random) => read(`sys/services/${random.pick(services).name}/${random.pick(['check', 'status'])}`),
+    enroll: (random, id) => {
+      const [group, name] = [random.pick(groups), random.pick([`shop-${id}`, ...removed.slice(-1)])];
+      return random.chance(0.2) ? write(`sys/hosts/groups/${group}/invite`, { name }) : addHost(site, group, name);
+    },
+    removeHost: (random) => {
+      const { name, group, entityId } = pickRecent(random, hosts);
+      removed.push(name);
+      return revoke(entityId, { kind: 'host-removal', survivesRestore: true }, async () => {
+        const response = await write<{ entity_id: string }>(`sys/hosts/groups/${group}/remove`, { name });
+        if (response.data.entity_id !== entityId) throw new RequestFailure('another host had the name');
+        return response;
+      });
+    },
+  };
+}
+
+function runServices(site: Site): Operations {
+  const { world, services, tokens } = site;
+  const start = async (random: SeededRandom, service: Service, place: string): Promise<void> => {
+    const token = await logInService(site, service, place, random.chance(0.5));
+    await readSecret(world, service, token, random.pick(secrets));
+  };
+  return {
+    start: (random) => {
+      const service = random.pick(services);
+      return start(random, service, service.place);
+    },
+    startAnywhere: (random) => start(random, random.pick(services), random.pick(places)),
+    use: async (random) => {
+      const { service, token } = pickRecent(random, tokens);
+      if (random.chance(0.5)) return await readSecret(world, service, token, random.pick(secrets));
+      const role = random.pick(['web', ...[service, ...services].map(({ name }) => `service-${name}`)]);
+      const [common_name, alt_names] = [0, 1].map(
+        () => `${random.pick([service.name, service.name, `a.${service.name}`, 'bank'])}.example.com`,
+      );
+      const { data } = await world.write<{ certificate: string }>(
+        `shop-ca/issue/${role}`,
+        { common_name, alt_names },
+        { token },
+      );
+      const { subjectAltName } = new X509Certificate(data.certificate);
+      if (subjectAltName !== `DNS:${service.name}.example.com`)
+        world.fail('service-exceeds/names', `${service.name}: ${subjectAltName}`);
+    },
+  };
+}
+
+async function declare({ world, allowed, logInMember }: Site, service: Service, definition: Definition): Promise<void> {
+  const [{ name }, { place, secret }, { client_token: token }] = [service, definition, await logInMember()];
+  const files = { 'tls.pem': { from: 'shop-ca/issue/web', common_name: `${name}.example.com`, format: 'pem' } };
+  const body = { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs'), env: { API: secret }, files };
+  const response = await world.revoke(
+    nameMove(world, name, place),
+    { kind: 'service-move', survivesRestore: false },
+    () => service.definition.write(definition, () => world.call('write', `sys/services/${name}`, body, { token })),
+  );
+  service.place = place;
+  if (!allowed.listPossible(response).flat().includes(place)) world.fail('service-exceeds/owner-record', place);
+}
+
+/** Returns the source that a move revokes. A rollback can move a service without a revocation, so it changes the source. */
+function nameMove({ rollbacks }: World, service: string, place: string): string {
+  return `${service} to ${place} ${rollbacks.map(({ endMs }) => endMs).join()}`;
+}
+
+async function addHost({ world, hosts }: Site, group: string, name: string): Promise<Host> {
+  const [sentMs, host] = [performance.now(), await enrollHost(world, group, name)];
+  world.credentials.push({ kind: 'secret ID', sources: [host.entityId], use: host.logIn });
+  world.addToken('host token', host.token, [host.entityId]);
+  hosts.push({ ...host, sentMs, receivedMs: performance.now() });
+  if ((await world.call('read', 'shop-kv/a', {}, { token: host.token })).ok) world.fail('service-exceeds/host', name);
+  return host;
+}
+
+/** Returns a host that is certainly enrolled. */
+async function findHost(site: Site, group: string): Promise<Host> {
+  const { world, hosts, removed } = site;
+  const kept = hosts.filter((one) => world.listRollbacks(one).length === 0);
+  const host = kept.findLast((one) => one.group === group && !removed.includes(one.name));
+  return host ?? (await addHost(site, group, `shop-${randomUUID().slice(0, 8)}`));
+}
+
+async function logInService(site: Site, service: Service, place: string, isX509: boolean): Promise<string> {
+  const [{ world }, { name }] = [site, service];
+  const sources = [name, ...places.filter((other) => other !== place).map((other) => nameMove(world, name, other))];
+  const checkPlace = (response: Response): Response => {
+    if (response.ok && !service.definition.listPossible(response).some((one) => one?.place === place))
+      world.fail('service-exceeds/place', `${name} in ${place}`);
+    return response;
+  };
+  let logIn = (): Promise<Response> => site.signJob(place, `service-${name}`)().then(checkPlace);
+  if (groups.includes(place)) {
+    const host = await findHost(site, place);
+    const { client_token: token } = requireOk(await host.logIn(), 'host login').auth;
+    const svid = await mintSvid(world, { token, role: `hosts-${place}`, service: name, isX509 });
+    checkPlace(svid);
+    sources.push(host.entityId);
+    logIn = () => svid.logIn();
+    world.credentials.push({ kind: isX509 ? 'X.509-SVID' : 'JWT-SVID', sources, use: logIn });
+  }
+  const { token } = world.addToken(
+    'service token',
+    requireOk(await logIn(), 'service login').auth.client_token,
+    sources,
+  );
+  site.tokens.push({ service, token });
+  return token;
+}
+
+async function readSecret(
+  { read, fail }: World,
+  { name, definition }: Service,
+  token: string,
+  path: string,
+): Promise<void> {
+  const response = await read(path, {}, { token });
+  if (!definition.listPossible(response).some((one) => one?.secret === path))
+    fail('service-exceeds/needs', `${name} read ${path}`);
+}
+
+/** A declared service obtains new credentials, even if a restore has undone its deletion. */
+async function checkDelivery(site: Site, service: Service): Promise<void> {
+  const [{ world }, { name }] = [site, service];
+  const stored = await world.call('read', `sys/services/${name}`);
+  const isStored = (one: Definition | undefined): boolean =>
+    one === undefined
+      ? !stored.ok
+      : [...one.place.split('@'), one.secret].every((text) => stored.body.includes(`"${text}"`));
+  const matches = service.definition.listPossible(stored).filter(isStored);
+  if (matches.length === 0) world.fail('lost-write/service', stored.body.toString());
+  const [definition] = matches;
+  if (definition === undefined) return;
+  await expectSuccess(world, 'service-stops', async () => {
+    const token = await logInService(site, service, definition.place, true);
+    await readSecret(world, service, token, definition.secret);
+    await world.write(`shop-ca/issue/service-${name}`, { common_name: `${name}.example.com` }, { token });
+  });
+}
+
+/** An administrator's restriction outlasts a team's writes, moves and deletion. */
+async function checkRestriction({ world: { read, write, remove, fail }, logInMember }: Site): Promise<void> {
+  const [path, role] = ['sys/services/shop-bound', 'auth/spiffe/role/service-shop-bound'];
+  const member = { token: (await logInMember()).client_token };
+  const place = (hosts: string): Promise<Response> => write(path, { owner: 'shop', runs_on: { hosts } }, member);
+  await place('shop-web');
+  await write(role, { token_bound_cidrs: ['127.0.0.0/8'] });
+  for (const group of groups) await place(group);
+  await remove(path, {}, member);
+  await place('shop-web');
+  if (!(await read(role)).body.includes('127.0.0.0/8')) fail('service-exceeds/restriction');
+  await remove(path);
+}
+
+async function checkNothingRemains({ call, eventually, fail }: World): Promise<void> {
+  const roles = ['auth/approle/role', 'auth/spiffe/role', 'auth/shop-jobs/role', 'spiffe/role', 'shop-ca/roles'];
+  const left = new Map<string, string>();
+  await eventually(async () => {
+    left.clear();
+    for (const path of [
+      ...roles,
+      'sys/policies/acl',
+      'sys/host-groups',
+      'identity/entity/id',
+      'identity/entity-alias/id',
+    ]) {
+      const names = (await call('list', path)).body
+        .toString()
+        .match(/(services?|hosts?)[-/:]shop-[\w-]+|"shop-(web|batch)"/g);
+      if (names !== null) left.set(path, names.join());
+    }
+    return left.size === 0;
+  }, 5 * dayMs);
+  for (const [path, names] of left) fail(`left-behind/${path}`, names);
+}
