@@ -2,11 +2,14 @@ import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
 import { removeCertificate } from './apply-certificates.ts';
-import type { TidyProgressFact } from './facts.ts';
-import { autoTidyKey, tidyStatusKey } from './keys.ts';
+import type { TidyFact } from './facts.ts';
+import { autoTidyKey, certificateStorageKey, tidyStatusKey } from './keys.ts';
 import { autoTidyCodec, tidyRunCodec } from './facts.generated.ts';
 
-export function applyTidy(state: WritableState, { run, serials }: TidyProgressFact, at: FactApplyContext): undefined {
+export function applyTidy(state: WritableState, fact: TidyFact, at: FactApplyContext): undefined {
+  if (fact.type === 'certificateRetained') return void state.wake(certificateStorageKey(fact.serial), fact.untilMs);
+  if (fact.type === 'certificateDeleted') return void removeCertificate(state, fact.serial);
+  const { run, serials } = fact;
   assert(run !== undefined, 'the tidy run must be present');
   for (const serial of serials) removeCertificate(state, serial);
   state.put(tidyStatusKey, tidyRunCodec.encode(run));

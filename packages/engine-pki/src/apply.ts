@@ -53,6 +53,8 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
     case 'crlRotated':
       noteCrlChange(state, at);
       return updateCrlConfig(state, at, {});
+    case 'certificateRetained':
+    case 'certificateDeleted':
     case 'tidyAdvanced':
       return applyTidy(state, fact, at);
     case 'expiryScanChanged':

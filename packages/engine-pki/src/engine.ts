@@ -42,7 +42,13 @@ import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.t
 import { outageBudgetGauge } from './external-keys/outage-budget.ts';
 import { signStoredCrls } from './external-keys/sign-stored-crls.ts';
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
-import { crlSigningStorageKey, expiryScanStorageKey, rotationStorageKey, tidyStatusKey } from './keys.ts';
+import {
+  certificatePrefix,
+  crlSigningStorageKey,
+  expiryScanStorageKey,
+  rotationStorageKey,
+  tidyStatusKey,
+} from './keys.ts';
 import { resourceNameLengthMax } from './limits.ts';
 import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/ocsp-responder.ts';
 import {
@@ -69,6 +75,7 @@ import { handleChildRequest } from './rotation/serve-child.ts';
 import { rotationGauge } from './rotation/status.ts';
 import * as configure from './settings/configure.ts';
 import { crlConfigFields, readCrlConfig, writeCrlConfig } from './settings/crl-config.ts';
+import { expireServiceCertificate } from './tidy/service-certificates.ts';
 import * as tidy from './tidy/tidy.ts';
 import { tidyFields } from './tidy/tidy-fields.ts';
 import { withRevocationEvents } from './events/certificate-events.ts';
@@ -280,6 +287,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     },
     { prefix: crlSigningStorageKey, class: 'ca-rotation', isCalendar: true },
     { prefix: 'acme/', class: 'exempt' },
+    { prefix: certificatePrefix, class: 'exempt' },
   ],
   externalSystem: (job, state) => {
     if (job.kind !== 'due') return undefined;
@@ -293,6 +301,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     if (key === rotationStorageKey)
       return await withRevocationEvents(withCrlRotation(runScheduledRotation))(call, undefined);
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
+    if (key.startsWith(certificatePrefix)) return expireServiceCertificate(call, key);
     if (key === crlSigningStorageKey) return await signStoredCrls(call);
     if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
     return await (key === tidyStatusKey

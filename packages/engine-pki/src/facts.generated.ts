@@ -1042,6 +1042,23 @@ export const childCertifiedCodec: wire.MessageCodec<ChildCertified> = wire.messa
   endMs: wire.uint(3),
 });
 
+/** Sets the timer that deletes a service's certificate. */
+export interface CertificateRetained {
+  readonly serial: string;
+  readonly untilMs: number;
+}
+export const certificateRetainedCodec: wire.MessageCodec<CertificateRetained> = wire.message({
+  serial: wire.text(1),
+  untilMs: wire.uint(2),
+});
+
+export interface CertificateDeleted {
+  readonly serial: string;
+}
+export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wire.message({
+  serial: wire.text(1),
+});
+
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -1083,7 +1100,9 @@ export type PkiFact =
   | ({ readonly type: 'bundleReported' } & BundleReport)
   | ({ readonly type: 'crlSigned' } & CrlSigned)
   | ({ readonly type: 'crlSigningAdvanced' } & CrlSigning)
-  | ({ readonly type: 'childCertified' } & ChildCertified);
+  | ({ readonly type: 'childCertified' } & ChildCertified)
+  | ({ readonly type: 'certificateRetained' } & CertificateRetained)
+  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted);
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -1126,6 +1145,8 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   crlSigned: [40, crlSignedCodec],
   crlSigningAdvanced: [41, crlSigningCodec],
   childCertified: [42, childCertifiedCodec],
+  certificateRetained: [43, certificateRetainedCodec],
+  certificateDeleted: [44, certificateDeletedCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

@@ -27,8 +27,8 @@ export type CertificateIssued = Extract<PkiFact, { type: 'certificateIssued' }>;
 
 export type CertificateRevoked = Extract<PkiFact, { type: 'certificateRevoked' }>;
 
-/** Records the progress of a tidy operation and the certificates deleted in this step. */
-export type TidyProgressFact = Extract<PkiFact, { type: 'tidyAdvanced' }>;
+/** Records or schedules the deletion of expired certificates. */
+export type TidyFact = Extract<PkiFact, { type: 'tidyAdvanced' | 'certificateRetained' | 'certificateDeleted' }>;
 
 export type RotationFact = Extract<
   PkiFact,

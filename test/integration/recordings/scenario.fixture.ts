@@ -41,7 +41,7 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { serviceScenarioFacts } from './service-scenario.fixture.ts';
+import { serviceCertificateFacts, serviceScenarioFacts } from './service-scenario.fixture.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
@@ -122,7 +122,7 @@ export class BackwardCompatibilityScenario {
     await this.#recordFacts({ facts: oidcProviderScenarioFacts });
     await record(
       'pki/issue',
-      crlSigningScenarioFacts.map((fact) => pkiFacts.encode(fact)),
+      [...crlSigningScenarioFacts, ...serviceCertificateFacts].map((fact) => pkiFacts.encode(fact)),
     );
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordFacts({ facts: usesScenarioFacts });

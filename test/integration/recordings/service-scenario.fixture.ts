@@ -1,3 +1,4 @@
+import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -41,6 +42,11 @@ const ownerFacts: readonly ServiceFact[] = [
   { type: 'serviceWritten', name: 'kept', ...service, placeLinks: links, authorLinks: links, movedMs: 2 },
   { type: 'ownerDeleted', name: 'gone' },
   { type: 'editsRetained', key: 'gone', editsJson: '' },
+];
+
+export const serviceCertificateFacts: readonly PkiFact[] = [
+  { type: 'certificateRetained', serial: '5e', untilMs: 4_000_000_000_000 },
+  { type: 'certificateDeleted', serial: '5e' },
 ];
 
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */

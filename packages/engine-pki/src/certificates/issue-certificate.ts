@@ -28,6 +28,7 @@ import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/n
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { formatIssuance } from './reply-format.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
+import { withServiceRetention } from '../tidy/service-certificates.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
@@ -128,7 +129,7 @@ export async function decideLeafIssuance(
   });
   const omissions =
     request.csr === undefined ? [] : getWarningsForDroppedCsrFields(request.csr, certificate, roleControlledExtensions);
-  return buildIssuanceDecision(
+  const decision = buildIssuanceDecision(
     {
       certificate,
       serial: serialBytes.toString('hex'),
@@ -143,6 +144,7 @@ export async function decideLeafIssuance(
     },
     values,
   );
+  return withServiceRetention(call, decision);
 }
 
 type LeafSubject = Pick<LeafRequest, 'names' | 'serialNumber' | 'userIds'>;

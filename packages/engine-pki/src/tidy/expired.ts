@@ -75,7 +75,7 @@ const keyAfterGroup = (group: string): string => `${group}0`;
  * Computes the expiry cutoffs for deletion, in Unix seconds. A revoked certificate is retained for more than one CRL
  * lifetime, so that it appears in a CRL issued after its expiry (RFC 5280 §3.3).
  */
-function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
+export function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
   const now = Math.floor(call.cluster.time().stableMs / 1000);
   const { expirySeconds } = decodeCrlConfig(call.state.get(crlConfigKey));
   const listed = expirySeconds + 2 * crlTimeGranularitySeconds;

@@ -64,7 +64,7 @@ function getLastRun(state: ReadableState): TidyRun | undefined {
   return stored === undefined ? undefined : tidyRunCodec.decode(stored);
 }
 
-function getAutoTidySettings(state: ReadableState): AutoTidy {
+export function getAutoTidySettings(state: ReadableState): AutoTidy {
   const stored = state.get(autoTidyKey);
   return stored === undefined
     ? {

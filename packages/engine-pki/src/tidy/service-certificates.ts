@@ -1,0 +1,31 @@
+// Agents renew the certificates of services for ever, so each has a timer that deletes it even without auto-tidy.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { certificateCodec, type PkiFact } from '../facts.generated.ts';
+import { certificatePrefix } from '../keys.ts';
+import { tidyIntervalSecondsDefault } from '../limits.ts';
+import { computeCutoffs } from './expired.ts';
+import { defaultTidyOptions } from './tidy-fields.ts';
+import { getAutoTidySettings } from './tidy.ts';
+
+/** Adds the timer to an issuance if a service uses its derived role. An ordinary role may have a similar name. */
+export function withServiceRetention({ caller }: Call, issuance: Decision<PkiFact>): Decision<PkiFact> {
+  const { facts = [] } = issuance;
+  const [fact] = facts;
+  if (fact?.type !== 'certificateIssued' || !fact.role.startsWith('service-')) return issuance;
+  if (caller?.policies.includes(fact.role.replace('service-', 'service/')) !== true) return issuance;
+  const untilMs = 1_000 * (fact.notAfterSeconds + defaultTidyOptions.safetySeconds + 1);
+  return { ...issuance, facts: [...facts, { type: 'certificateRetained', serial: fact.serial, untilMs }] };
+}
+
+/** Deletes the certificate with the storage key `key` if auto-tidy's safety buffers allow it, or sets its timer again. */
+export function expireServiceCertificate(call: Call, key: string): Decision<PkiFact> {
+  const stored = call.state.get(key);
+  if (stored === undefined) return { reply: {} };
+  const { notAfterSeconds, revokedAtMs } = certificateCodec.decode(stored);
+  const cutoffs = computeCutoffs(call, getAutoTidySettings(call.state).options ?? defaultTidyOptions);
+  const leftSeconds = notAfterSeconds - (revokedAtMs === undefined ? cutoffs.expired : cutoffs.revoked);
+  const serial = key.slice(certificatePrefix.length);
+  if (leftSeconds < 0) return { facts: [{ type: 'certificateDeleted', serial }], reply: {} };
+  const untilMs = call.now + 1_000 * (leftSeconds + tidyIntervalSecondsDefault);
+  return { facts: [{ type: 'certificateRetained', serial, untilMs }], reply: {} };
+}
