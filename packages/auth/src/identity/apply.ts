@@ -34,7 +34,11 @@ import { applyMfaFact } from './mfa/apply.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { applyProviderFact, removeSubject } from './provider/apply.ts';
 
-export function applyIdentityFact(state: WritableState, fact: IdentityFact): JsonObject | undefined {
+export function applyIdentityFact(
+  state: WritableState,
+  fact: IdentityFact,
+  at: { readonly timeMs: number },
+): JsonObject | undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);
@@ -76,7 +80,7 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact): Jso
     case 'hostStored':
     case 'hostReported':
     case 'hostRemoved':
-      return applyHostFact(state, fact);
+      return applyHostFact(state, fact, at.timeMs);
     case 'oidcProviderStored':
     case 'oidcClientStored':
     case 'oidcScopeStored':

@@ -7,6 +7,6 @@ import { StateOverlay } from '@lockstep/contract/state-overlay';
 export function previewStateAfterFacts(state: ReadableState, facts: readonly IdentityFact[]): ReadableState {
   const ignoresConflicts = 'concurrent logins may update the same aliases and groups';
   const overlay = new StateOverlay<void>({ state: () => state }, { ignoresConflicts });
-  for (const fact of facts) applyIdentityFact(overlay.write(), fact);
+  for (const fact of facts) applyIdentityFact(overlay.write(), fact, { timeMs: 0 });
   return overlay.read();
 }

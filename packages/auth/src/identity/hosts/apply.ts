@@ -13,6 +13,7 @@ import {
 export function applyHostFact(
   state: WritableState,
   fact: Extract<IdentityFact, { readonly type: `host${string}` }>,
+  timeMs: number,
 ): undefined {
   switch (fact.type) {
     case 'hostStored':
@@ -23,7 +24,7 @@ export function applyHostFact(
     case 'hostReported':
       return storeReport(state, fact);
     case 'hostRemoved':
-      return remove(state, fact.name);
+      return remove(state, fact.name, timeMs);
     default:
       return fact satisfies never;
   }
@@ -37,12 +38,13 @@ function storeReport(state: WritableState, { name, contactMs, nextReportMs, repo
   if (before.expiresMs > 0) state.wake(hostPrefix + name, undefined);
 }
 
-function remove(state: WritableState, name: string): undefined {
+function remove(state: WritableState, name: string, timeMs: number): undefined {
   const before = readHost(state, name);
   if (before === undefined) return;
   for (const prefix of [hostPrefix, hostReportPrefix, groupHostsPrefix(before.group)]) state.delete(prefix + name);
   if (before.expiresMs > 0) state.wake(hostPrefix + name, undefined);
   count(state, before.group, -1);
+  if (countGroupHosts(state, before.group) === 0) state.wake(groupHostCountKey(before.group), timeMs);
 }
 
 function count(state: WritableState, group: string, change: 1 | -1): undefined {

@@ -12,7 +12,9 @@ export const hostReportPrefix = 'host-report/';
 /** Returns the prefix of the index of a group's host names. */
 export const groupHostsPrefix = (group: string): string => `host-group/${group}/`;
 
-export const groupHostCountKey = (group: string): string => `host-count/${group}`;
+/** Followed by a group's name. The key also identifies the timer that releases a group without hosts. */
+export const groupHostCountPrefix = 'host-count/';
+export const groupHostCountKey = (group: string): string => groupHostCountPrefix + group;
 
 export function countGroupHosts(state: Pick<ReadableState, 'get'>, group: string): number {
   return readCounter(state.get(groupHostCountKey(group)));

@@ -1,14 +1,14 @@
 import { identity } from '@lockstep/auth/identity/engine';
 import type { Feature } from '../feature.ts';
 import type { OpenGroup } from './group-requests.ts';
-import { createHostRoutes, withInvitationTimers } from './routes.ts';
+import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
 
 export const hostsFeature: Feature = {
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
   routes: ({ runtime, consensus }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
-    const store = withInvitationTimers(runtime, identity, openGroup);
+    const store = withHostTimers(runtime, identity, openGroup);
     return [
       { mount: 'identity', path: 'identity/', engine: store, isNamespaced: true },
       { mount: 'identity', engine: createHostRoutes(runtime, { consensus, openGroup }), isNamespaced: true },

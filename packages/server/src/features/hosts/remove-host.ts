@@ -60,9 +60,22 @@ async function leaveGroup(
   // The second read is tracked, so that a concurrent invitation keeps its role.
   if (countGroupHosts(untracked, stored.group) > 1 || countGroupHosts(call.state, stored.group) > 1)
     return { facts, parentFacts };
-  const requests = openGroup(call, stored.group);
+  return { facts, parentFacts: [...parentFacts, ...(await releaseGroup(call, stored.group, openGroup))] };
+}
+
+/** Releases a group whose last hosts were removed concurrently, so that no removal saw itself as the last. */
+export async function releaseEmptyGroup(
+  call: Call,
+  group: string,
+  openGroup: OpenGroup,
+): Promise<readonly ParentFact[]> {
+  return countGroupHosts(call.state, group) > 0 ? [] : await releaseGroup(call, group, openGroup);
+}
+
+async function releaseGroup(call: Call, group: string, openGroup: OpenGroup): Promise<readonly ParentFact[]> {
+  const requests = openGroup(call, group);
   await requests.release();
-  return { facts, parentFacts: [...parentFacts, ...(await requests.finish())] };
+  return await requests.finish();
 }
 
 /** The entry of a contained host stays until the release. Otherwise its name could return in another group. */

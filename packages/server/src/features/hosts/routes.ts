@@ -1,6 +1,6 @@
 // START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
 import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { hostPrefix } from '@lockstep/auth/identity/hosts/records';
+import { groupHostCountPrefix, hostPrefix } from '@lockstep/auth/identity/hosts/records';
 import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { assert, fieldError } from '@lockstep/contract/errors';
 import { integerField, textField } from '@lockstep/contract/fields';
@@ -14,7 +14,7 @@ import { reportFields, requireCallingHost, storeReport } from './host-reports.ts
 import { inviteHost } from './invite-host.ts';
 import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
 import { listHosts } from './read-hosts.ts';
-import { expireInvitation, removeHost } from './remove-host.ts';
+import { expireInvitation, releaseEmptyGroup, removeHost } from './remove-host.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface HostRouteDependencies {
@@ -110,14 +110,23 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
   ];
 }
 
-/** Adds the expiry of invitations to the identity engine, because only one engine can run a mount's timers. */
-export function withInvitationTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
+/** Adds the timers of invitations and groups to the identity engine, because only one engine can run a mount's timers. */
+export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
   const { due } = identity;
   assert(due !== undefined, 'the identity engine has timers');
   return {
     ...identity,
-    timers: [{ prefix: hostPrefix, class: 'exempt' }, ...(identity.timers ?? [])],
+    timers: [
+      { prefix: hostPrefix, class: 'exempt' },
+      { prefix: groupHostCountPrefix, class: 'exempt' },
+      ...(identity.timers ?? []),
+    ],
     due: async (call, key) => {
+      if (key.startsWith(groupHostCountPrefix))
+        return {
+          parentFacts: await releaseEmptyGroup(call, key.slice(groupHostCountPrefix.length), openGroup),
+          reply: {},
+        };
       if (!key.startsWith(hostPrefix)) return await due(call, key);
       const { facts, parentFacts } = await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup);
       return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };

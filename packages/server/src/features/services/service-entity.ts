@@ -11,6 +11,7 @@ import { getLoginMount } from '@lockstep/service/places';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { readMfaConfigs } from '../../request/login/mfa-constraints.ts';
+import type { NestedRequests } from '../../request/nested-requests.ts';
 import type { Scope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { isEntityContained } from '../inventory/holder.ts';
@@ -46,17 +47,36 @@ export async function requireUneditedEntities(
 ): Promise<void> {
   const state = runtime.state(scope.mounts.identity);
   const aliases = ignoreConflicts(state, 'a login may create an alias at any time, and an edit changes the entity');
-  for (const { kind, accessor: mountAccessor } of readMountTable(runtime.state(scope.mounts.system)).mounts) {
-    if (!['jwt', 'oidc', 'kubernetes', 'spiffe'].includes(kind)) continue;
-    const name = getAliasName(service, kind === 'spiffe');
-    const alias = findAliasByName(aliases, { mountAccessor, name, isGroupAlias: false });
-    if (alias === undefined) continue;
-    const id = alias.ownerId;
-    if (!(isEdited(state, alias) || isEntityContained(runtime, scope, id) || (await isListed(runtime, scope, id))))
-      continue;
-    const rule = `would log in as the entity ${id}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
+  for (const alias of listAliases(runtime, scope, service, aliases)) {
+    if (!(await isAdministered(runtime, scope, alias))) continue;
+    const rule = `would log in as the entity ${alias.ownerId}, or leave it, and an administrator has edited or contained that entity; ask someone with sudo to write the service`;
     throw new ServiceError(service.name, ['runs_on'], rule, 'denied');
   }
+}
+
+/** Deletes the entities that a service's logins have created, except those that an administrator has edited or contained. */
+export async function deleteUneditedEntities(requests: NestedRequests, service: PlacedService): Promise<void> {
+  const { runtime, scope } = requests;
+  for (const alias of listAliases(runtime, scope, service, runtime.state(scope.mounts.identity)))
+    if (!(await isAdministered(runtime, scope, alias))) await requests.delete(`identity/entity/id/${alias.ownerId}`);
+}
+
+/** Lists the aliases of a service's name in all auth mounts, which includes those of its former places. */
+function listAliases(runtime: Reader, scope: Scope, service: PlacedService, identity: ReadableState): readonly Alias[] {
+  return readMountTable(runtime.state(scope.mounts.system))
+    .mounts.filter(({ kind }) => ['jwt', 'oidc', 'kubernetes', 'spiffe'].includes(kind))
+    .flatMap(({ kind, accessor: mountAccessor }) => {
+      const name = getAliasName(service, kind === 'spiffe');
+      return findAliasByName(identity, { mountAccessor, name, isGroupAlias: false }) ?? [];
+    });
+}
+
+async function isAdministered(runtime: StateReader, scope: Scope, alias: Alias): Promise<boolean> {
+  return (
+    isEdited(runtime.state(scope.mounts.identity), alias) ||
+    isEntityContained(runtime, scope, alias.ownerId) ||
+    (await isListed(runtime, scope, alias.ownerId))
+  );
 }
 
 function getAliasName({ name, delivery }: PlacedService, isOnHosts: boolean): string {

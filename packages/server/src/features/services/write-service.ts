@@ -28,7 +28,7 @@ import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requir
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
 import { isSuspended } from '../../request/service-links.ts';
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
-import { requireUneditedEntities } from './service-entity.ts';
+import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -120,6 +120,7 @@ export async function deleteService(runtime: Runtime, call: Call, name: string):
   if (service === undefined) return { reply: {} };
   const { owner, runs_on: place } = service.definition;
   requireMembership(runtime, call, name, owner);
+  await deleteUneditedEntities(requests, service);
   await deleteObjects(requests, service.derived);
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
