@@ -5,9 +5,7 @@ export const mutants: readonly ServerMutant[] = [
     name: 'audit-without-hashes',
     invariant: 'secret-exposed/audit',
     workloads: ['kv'],
-    patches: [
-      { module: '/audit/src/audited-data.ts', from: "write(data, 0, 'hashed')", to: "write(data, 0, 'plain')" },
-    ],
+    patches: [{ module: '/audit/src/audited-data.ts', from: 'return this.#quote(this.#hashText(value));', to: ';' }],
   },
   {
     name: 'denial-not-audited',
