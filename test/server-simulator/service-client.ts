@@ -1,6 +1,6 @@
 // The requests of agents and CI jobs, for the workloads that declare services.
 import { generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
-import type { Response } from './client.ts';
+import type { RequestOptions, Response } from './client.ts';
 import { anonymous, type World } from './world.ts';
 
 /** Presents a credential at its login route. */
@@ -57,9 +57,14 @@ export function toRunsOn(place: string, mount: string): object {
 }
 
 /** Invites and enrolls a host. Two machines present the invitation, and at most one may succeed. */
-export async function enrollHost(world: World, group: string, name: string): Promise<Host> {
+export async function enrollHost(
+  world: World,
+  group: string,
+  name: string,
+  inviter: RequestOptions = {},
+): Promise<Host> {
   const { call, write } = world;
-  const invitation = await write<{ wrapping_token: string }>(`sys/hosts/groups/${group}/invite`, { name });
+  const invitation = await write<{ wrapping_token: string }>(`sys/hosts/groups/${group}/invite`, { name }, inviter);
   const unwrap = (): Promise<Response<{ role_id: string; secret_id: string }>> =>
     write('sys/wrapping/unwrap', {}, { token: invitation.data.wrapping_token });
   const attempts = [unwrap(), unwrap()];

@@ -1,0 +1,72 @@
+import type { ServerMutant } from '../mutant.ts';
+
+export const mutants: readonly ServerMutant[] = [
+  {
+    name: 'host-mints-any-service',
+    invariant: 'service-exceeds/place',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/service/src/expand-host-group.ts',
+        from: 'services.map((service) => service.name).sort()',
+        to: "['*']",
+      },
+    ],
+  },
+  {
+    name: 'owner-record-ignored',
+    invariant: 'service-exceeds/owner-record',
+    workloads: ['services'],
+    patches: [{ module: '/services/write-service.ts', from: 'requireAllowedPlace(runtime, call, service);', to: '' }],
+  },
+  {
+    name: 'service-reads-whole-mount',
+    invariant: 'service-exceeds/needs',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/service/src/expand-service.ts',
+        from: "return formatEventRules(watched, ['read']);",
+        to: "return formatRule(need.mount + '*', ['read']);",
+      },
+    ],
+  },
+  {
+    name: 'service-issues-any-name',
+    invariant: 'service-exceeds/names',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/service/src/expand-service.ts',
+        from: 'narrowPkiRole(named, listCertificateNames(need))',
+        to: '{ ...narrowPkiRole(named, listCertificateNames(need)), allow_any_name: true }',
+      },
+    ],
+  },
+  {
+    name: 'move-keeps-tokens',
+    invariant: 'revoked-works/service-move',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/services/write-service.ts',
+        from: 'const hasMoved = before !== undefined &&',
+        to: 'const hasMoved = false &&',
+      },
+    ],
+  },
+  {
+    name: 'moved-service-cannot-log-in',
+    invariant: 'service-stops',
+    workloads: ['services'],
+    patches: [{ module: '/login/service-login.ts', from: 'name.startsWith(prefix)', to: 'name.endsWith(prefix)' }],
+  },
+  {
+    name: 'deletion-keeps-derived-objects',
+    invariant: 'left-behind/sys/policies',
+    workloads: ['services'],
+    patches: [
+      { module: '/services/write-service.ts', from: 'await deleteObjects(requests, service.derived);', to: '' },
+    ],
+  },
+];
