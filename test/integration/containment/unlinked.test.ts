@@ -23,7 +23,7 @@ test('reports the credentials without an origin if the principal is older than t
   await write('sys/containment/contain', request);
   const readStatus = () => write('sys/containment/status', request);
   expect(await readStatus()).toMatchObject({ is_resolved: false, scan_time: null, evidence: { is_complete: false } });
-  await new ContainmentScanner({ runtime, flushMembers }).run(new AbortController().signal);
+  await new ContainmentScanner({ runtime, consensus, flushMembers }).run(new AbortController().signal);
   expect(await readStatus()).toMatchObject({
     is_resolved: false,
     evidence: { problems: expect.arrayContaining([expect.stringContaining('no origin were not revoked')]) },

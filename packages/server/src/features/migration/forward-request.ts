@@ -84,14 +84,13 @@ export async function forwardRequest(
   runtime.chargedRequests.add(request);
   const client = identifyClient(forwarding, request, destination);
   const reply = await forwarding.requests.run(client, () => send(forwarding, request, { ...destination, token }, now));
-  if (destination.as === 'caller' && token !== undefined && provesTokenValid(request, reply))
-    forwarding.tokens.markValid(token);
+  const isSourceCaller = destination.as === 'caller' && provesTokenValid(request, reply);
+  if (isSourceCaller && token !== undefined) forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
   if (use !== undefined && (status < 300 || status === 404))
     runtime.uses.record({ ...use, detail: 'forwarded', isMissing: status === 404 });
   // Only the source Vault knows the caller behind one of its tokens.
-  if (destination.as === 'caller' && provesTokenValid(request, reply))
-    runtime.uses.recordGap(rootScope, 'forwarded', now);
+  if (isSourceCaller) runtime.uses.recordGap(rootScope, 'forwarded', now);
   // Never pass on a redirect. The client would send its token directly to the source Vault, and the migration would
   // miss the write.
   if (status >= 300 && status < 400)
