@@ -16,6 +16,7 @@ import { Runtime } from '../request/runtime.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
+import { postWithPinnedCa } from '../features/cluster/pinned-request.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
@@ -78,7 +79,7 @@ export async function openNode(
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
   const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
-  const { listen = startApiListeners, openPeers = openGrpcPeers } = system;
+  const { listen = startApiListeners, openPeers = openGrpcPeers, postToMember = postWithPinnedCa } = system;
   const { restart = () => log.warn('restart-needed') } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   const hsmLogins = opened.use(new ClusterLoginGuard(config.dataDirectory, log.named('seal')));
@@ -92,6 +93,7 @@ export async function openNode(
       freeBytes,
       listen,
       openPeers,
+      postToMember,
       restart,
       metrics,
       diskBudget,
@@ -116,6 +118,7 @@ export interface NodeSystem {
   /** Starts the listeners of a node without request workers. */
   readonly listen: typeof startApiListeners;
   readonly openPeers: typeof openGrpcPeers;
+  readonly postToMember: typeof postWithPinnedCa;
 }
 
 interface NodeDependencies extends NodeSystem {

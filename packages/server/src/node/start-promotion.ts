@@ -5,6 +5,7 @@ import type { NodeStateMachine } from '../apply/state-machine.ts';
 import { openPromotionFiles } from '../disk/promotion-files.ts';
 import { requireMovableNodeData } from '../disk/set-aside.ts';
 import { encodeJoinToken } from '../features/cluster/join-token.ts';
+import type { postWithPinnedCa } from '../features/cluster/pinned-request.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
 import { promotionPollIntervalMs, rejoinRetryDelayMsMax } from '../features/regions/promotion/limits.ts';
 import { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
@@ -16,6 +17,7 @@ import type { NodeContext } from './node-context.ts';
 interface PromotionDependencies extends Pick<NodeContext, 'config' | 'consensus' | 'log' | 'wallMs'> {
   readonly machine: Pick<NodeStateMachine, 'lastClusterTimeMs' | 'memberSealer'>;
   readonly memberQueries: MemberQueries;
+  readonly postToMember: typeof postWithPinnedCa;
   readonly restart: () => void;
   readonly opened: AsyncDisposableStack;
 }
@@ -58,7 +60,7 @@ export function startPromotion(dependencies: PromotionDependencies): RegionPromo
 
 /** Asks the region's other nodes for an invitation, and stores it for the next start. Returns whether there is one. */
 async function prepareRejoin(
-  { config, consensus, machine, log }: PromotionDependencies,
+  { config, consensus, machine, log, postToMember }: PromotionDependencies,
   { election }: RegionPromoter,
 ): Promise<boolean> {
   const { id, membership } = consensus.status();
@@ -72,6 +74,7 @@ async function prepareRejoin(
   const result = await requestRejoinToken(
     { nodes, keys: deriveRejoinKeys(machine.memberSealer()) },
     { node: id, address },
+    postToMember,
   );
   if (typeof result === 'string') {
     log.info('rejoin-waiting', { unreachable: result });

@@ -15,6 +15,7 @@ export interface JoinHttpResponse {
 
 /**
  * Posts JSON to a member. Sends nothing until the server presents a certificate signed by the pinned CA.
+ * Without a pin, the server is not verified, so the request and response must carry their own authenticated encryption.
  *
  * @throws {LockstepError} `unavailable` if the request fails or times out, or `denied` if the certificate is not
  * trusted.
@@ -29,17 +30,6 @@ export async function postWithPinnedCa(
   } finally {
     socket.destroy();
   }
-}
-
-/**
- * Posts JSON without verifying the server's certificate. The request and response must carry their own authenticated
- * encryption.
- */
-export async function postWithoutTlsVerification(
-  target: { readonly address: string; readonly path: string },
-  body: object,
-): Promise<JoinHttpResponse> {
-  return await postWithPinnedCa({ ...target, pin: undefined }, body);
 }
 
 /** Tests a pinned TLS connection to a member. Returns the error message, or undefined on success. */

@@ -10,7 +10,7 @@ import type { JoinToken } from '../../features/cluster/join-token.ts';
 import { autoJoinPollIntervalMs } from '../../features/cluster/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
-import { postWithoutTlsVerification } from '../../features/cluster/pinned-request.ts';
+import { postWithPinnedCa } from '../../features/cluster/pinned-request.ts';
 import {
   type AutoJoinResponse,
   type AutoJoinConfig,
@@ -74,9 +74,10 @@ export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentit
 export async function requestRejoinToken(
   rejoin: AutoJoinConfig,
   self: { readonly node: number; readonly address: string },
+  post: typeof postWithPinnedCa,
 ): Promise<JoinToken | string> {
   const request = { ...self, nonce: randomBytes(16).toString('hex') };
-  const probes = rejoin.nodes.map((address) => probeNode(address, rejoin, request, { rejoin: true }));
+  const probes = rejoin.nodes.map((address) => probeNode(address, rejoin, request, { fields: { rejoin: true }, post }));
   try {
     // Take the first invitation, so that a machine that is down causes no delay.
     return await Promise.any(probes.map(async (probe) => buildJoinToken(rejoin, request.nonce, [await probe])));
@@ -112,12 +113,12 @@ async function probeNode(
   address: string,
   { keys }: AutoJoinConfig,
   request: { readonly nonce: string; readonly node: number; readonly address: string },
-  fields: object = {},
+  { fields = {}, post = postWithPinnedCa } = {},
 ): Promise<ProbeResult> {
   try {
     const ciphertext = sealAutoJoinRequest(keys, request, randomBytes);
-    const { status, body } = await postWithoutTlsVerification(
-      { address, path: 'sys/cluster/gather' },
+    const { status, body } = await post(
+      { address, pin: undefined, path: 'sys/cluster/gather' },
       { ...fields, question: ciphertext },
     );
     const data = body['data'];

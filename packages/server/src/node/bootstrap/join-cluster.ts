@@ -35,6 +35,8 @@ export async function joinCluster(
     readonly signal: AbortSignal;
     readonly log: Logger;
     readonly wallMs: () => number;
+    /** Only tests replace it. */
+    readonly postToMember?: typeof postWithPinnedCa;
   },
 ): Promise<NodeIdentity> {
   const { config, log, wallMs } = options;
@@ -52,7 +54,7 @@ export async function joinCluster(
   for (let retries = 0; ; retries++) {
     for (const address of token.addresses) {
       try {
-        const admission = await requestAdmission(address, token, joinClaim);
+        const admission = await requestAdmission(address, token, joinClaim, options.postToMember);
         const identity = { clusterId: token.clusterId, ...claim, isBootstrapNode: false, members: admission.members };
         await folder.writeIdentity(identity, admission);
         log.info('joined', { by: address, id: claim.node });
@@ -109,9 +111,14 @@ interface Admission {
   readonly members: readonly MemberConfig[];
 }
 
-async function requestAdmission(address: string, token: JoinToken, claim: JoiningNodeIdentity): Promise<Admission> {
+async function requestAdmission(
+  address: string,
+  token: JoinToken,
+  claim: JoiningNodeIdentity,
+  post = postWithPinnedCa,
+): Promise<Admission> {
   const proof = computeJoinProof(deriveJoinKey(token.secret), token.clusterId, claim);
-  const response = await postWithPinnedCa(
+  const response = await post(
     { address, pin: token.pin, path: 'sys/cluster/admit' },
     {
       invite: claim.inviteId,

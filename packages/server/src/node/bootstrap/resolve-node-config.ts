@@ -17,7 +17,7 @@ import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
 import { DataDirectory } from '../../disk/data-directory.ts';
 
-export interface ResolveNodeConfigOptions {
+export interface ResolveNodeConfigOptions extends Pick<Parameters<typeof joinCluster>[1], 'postToMember'> {
   readonly log: Logger;
   readonly wallMs: () => number;
   /** Aborted when the process is shutting down. */
