@@ -38,6 +38,7 @@ export interface Response<Data = unknown> extends Interval {
   readonly wrap_info: { readonly token: string; readonly accessor: string };
   readonly lease_id: string;
   readonly lease_duration: number;
+  readonly warnings?: readonly string[] | null;
   readonly errors?: readonly string[];
 }
 
@@ -95,4 +96,9 @@ async function readResponse(handle: RequestHandler, request: ApiRequest): Promis
   }
   const raw = { contentType: response.contentType, body: Buffer.concat(chunks) };
   return { kind: 'reply', requestId: response.requestId, reply: { raw } };
+}
+
+/** Returns whether the response of a write that waits for the standby region lacks the warning about it. */
+export function isConfirmedByStandby({ warnings }: Response): boolean {
+  return warnings?.some((warning) => warning.startsWith('not replicated:')) !== true;
 }

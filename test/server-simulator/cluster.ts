@@ -1,12 +1,19 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { LockstepError } from '@lockstep/contract/errors';
+import { NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { shutdownTimeoutMs } from '@lockstep/server/limits';
-import type { NodeConfig } from '@lockstep/server/node/config/config';
-import { readConfig } from '@lockstep/server/node/config/read-config';
+import { dropReplacedIdentity } from '@lockstep/server/node/bootstrap/rejoin-cluster';
+import { resolveNodeConfig } from '@lockstep/server/node/bootstrap/resolve-node-config';
+import type { NodeConfig, StartConfig } from '@lockstep/server/node/config/config';
+import { readConfig, readStartConfig } from '@lockstep/server/node/config/read-config';
 import type { NodeContext } from '@lockstep/server/node/node-context';
 import { type NodeSystem, openNode } from '@lockstep/server/node/open-node';
+import { finishPromotion } from '@lockstep/server/node/recovery/finish-promotion';
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import type { RequestHandler } from '@lockstep/server/request/api-request';
 import { createLogger } from '@lockstep/server/telemetry/log';
@@ -20,6 +27,8 @@ export const diskBytes = 2 ** 40;
 
 export interface ClusterSettings extends Delays {
   readonly nodes: number;
+  /** The region of each node. The first is the initial primary. */
+  readonly regions?: readonly string[];
 }
 
 /** The mean durations of an fsync, a worker thread's task and a peer message. */
@@ -32,7 +41,14 @@ interface Delays {
 /** The machine of one node. Faults change its fields. */
 export interface Machine {
   readonly name: string;
+  readonly address: string;
+  /** The contents of the configuration file. */
+  startConfig: StartConfig;
+  /** The configuration of the last start, with the node's identity. */
   config: NodeConfig;
+  /** True while the operator keeps the machine from starting. */
+  isOff: boolean;
+  needsInvitation: boolean;
   syncMs: number;
   offloadMs: number;
   clockErrorMs: number;
@@ -64,7 +80,10 @@ export class SimulatedCluster {
   /** Idle time costs Raft ticks, so long periods pass as a suspend of all machines. */
   suspendedMs = 0;
   readonly network = new PeerNetwork();
+  /** Sends the request of a node to another's API. */
+  post?: (to: Machine, path: string, data: object) => Promise<{ readonly status: number; readonly body: Buffer }>;
   #delays: Delays;
+  #machineCount = 0;
 
   constructor(settings: ClusterSettings) {
     this.settings = settings;
@@ -86,9 +105,15 @@ export class SimulatedCluster {
 
   /** Starts the nodes and initializes the cluster. */
   async open(): Promise<void> {
-    const { nodes } = this.settings;
-    const files = await openClusterFiles({ directory: this.folder.path, nodes, basePort: 24_000, plainHttp: false });
-    await Promise.all(files.nodes.map(({ configFile }) => this.start(this.addMachine(readConfig(configFile)))));
+    const files = await openClusterFiles({
+      ...this.settings,
+      directory: this.folder.path,
+      basePort: 24_000,
+      plainHttp: false,
+    });
+    await Promise.all(
+      files.nodes.map(({ configFile, http }) => this.start(this.#addMachine(readConfig(configFile), http))),
+    );
     const first = this.machines[0]?.process;
     await first?.enter(() => first.node?.initialize(Secret.fromText(rootToken)));
   }
@@ -99,27 +124,68 @@ export class SimulatedCluster {
     for (const machine of this.machines) [machine.syncMs, machine.offloadMs] = [delays.syncMs, delays.offloadMs];
   }
 
-  addMachine(config: NodeConfig): Machine {
+  /** Adds a machine that is configured like the first, but belongs to no cluster. */
+  addEmptyMachine(): Machine {
+    const [name, port] = [`node-${this.#machineCount + 1}`, 25_000 + 10 * this.#machineCount];
+    const [model, file] = [join(this.folder.path, 'node-1/config.json'), join(this.folder.path, name, 'config.json')];
+    const { cluster_id: _id, members: _members, ...common } = JSON.parse(readFileSync(model, 'utf8'));
+    const [http, grpc, peer] = [0, 1, 2].map((offset) => ({ address: `127.0.0.1:${port + offset}` }));
+    mkdirSync(dirname(file));
+    writeFileSync(file, JSON.stringify({ ...common, node: { name }, http, grpc, peer }));
+    const startConfig = readStartConfig(file);
+    // The join replaces this provisional configuration.
+    const { dataDirectory } = startConfig.config;
+    const config = { ...readConfig(model), dataDirectory, node: { id: NodeId(port), name } };
+    return Object.assign(this.#addMachine(config, `https://${http?.address}`), { startConfig, needsInvitation: true });
+  }
+
+  #addMachine(config: NodeConfig, address: string): Machine {
     const { syncMs, offloadMs } = this.#delays;
     const healthy = { syncMs, offloadMs, clockErrorMs: 0, freeBytes: diskBytes, partition: 0 };
-    const machine = { ...healthy, name: config.node.name, config, process: undefined };
+    const stopped = { isOff: false, needsInvitation: false, process: undefined };
+    const startConfig = { kind: 'configured', config } as const;
+    const machine = { ...healthy, ...stopped, name: config.node.name, address, config, startConfig };
+    this.#machineCount++;
     this.machines.push(machine);
     return machine;
   }
 
   /** Starts a machine's node, unless it has one. Also returns if the machine crashes meanwhile. */
   async start(machine: Machine): Promise<void> {
-    if (machine.process !== undefined || !this.machines.includes(machine)) return;
+    if (machine.process !== undefined || machine.isOff || machine.needsInvitation) return;
     const exit = Promise.withResolvers<undefined>();
     const process: NodeProcess = { machine, isDead: false, onDeath: new Set(), exit, enter: (run) => enter(run) };
     const enter = runAsClient(() => currentProcess.run(process, () => AsyncLocalStorage.snapshot()));
     machine.process = process;
+    process.node = await Promise.race([enter(() => this.#runServer(machine, process)), exit.promise]);
+  }
+
+  /** Takes the steps of `startNode` in run-server.ts. */
+  async #runServer(machine: Machine, process: NodeProcess): Promise<RunningNode | undefined> {
     const system = this.#createSystem(machine, process);
     const write = (line: string): void => void this.events.emit('log', line);
     const log = createLogger({ node: machine.name, wallMs: system.wallMs, write });
+    const start = dropReplacedIdentity(machine.startConfig);
+    // Without this file name, a node that has no invitation would open a port to receive one.
+    if (start.kind === 'dynamic') Object.assign(start.config, { joinTokenFile: getJoinTokenFile(machine) });
+    try {
+      const resolved = await resolveNodeConfig(start, { ...system, log, signal: new AbortController().signal });
+      if (resolved !== 'stopping') machine.config = resolved;
+    } catch (error) {
+      if (!(error instanceof LockstepError)) throw error;
+      log.warn('not-joined', { reason: error.message });
+      machine.needsInvitation = true;
+      return void this.#kill(machine);
+    }
+    await finishPromotion(machine.config, log, system.wallMs());
+    const restart = (): void =>
+      void runAsClient(async () => {
+        while (process.node === undefined && !process.isDead) await sleep(10);
+        await this.stop(machine);
+        await this.start(machine);
+      });
     const config = { ...machine.config, requestWorkers: 0, disk: { ...machine.config.disk, ballastBytes: 0 } };
-    const opening = enter(() => openNode(config, log, (error) => this.events.emit('fatal', error), system));
-    process.node = await Promise.race([opening, exit.promise]);
+    return await openNode(config, log, (error) => this.events.emit('fatal', error), { ...system, restart });
   }
 
   /** Stops a running node as SIGTERM does. */
@@ -136,6 +202,11 @@ export class SimulatedCluster {
   crash(machine: Machine): void {
     this.#kill(machine);
     losePower(`${machine.config.dataDirectory}/`);
+  }
+
+  turnOff(machine: Machine): void {
+    machine.isOff = true;
+    this.crash(machine);
   }
 
   #kill(machine: Machine): void {
@@ -167,10 +238,20 @@ export class SimulatedCluster {
         process.handle = handle;
         return { http: listener, grpc: listener, close };
       },
+      postToMember: async ({ address, path }, data) => {
+        const to = this.machines.find((other) => other.address === address && this.network.connects(machine, other));
+        const response = to && (await runAsClient(() => this.post?.(to, path, data)));
+        // The process may have died meanwhile.
+        await sleep(1);
+        if (response === undefined) throw new LockstepError('unavailable', `${address} is unreachable`);
+        return { status: response.status, body: JSON.parse(response.body.toString()) };
+      },
       openPeers: this.network.createTransport(process),
     };
   }
 }
+
+export const getJoinTokenFile = ({ config }: Machine): string => join(config.dataDirectory, '../join-token');
 
 /** Returns the components of a machine's node, if it is running. */
 export function getContext(machine: Machine | undefined): NodeContext | undefined {

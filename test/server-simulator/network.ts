@@ -6,8 +6,10 @@ import { loop, runAsClient, schedule } from './platform/virtual-time.ts';
 const retransmissionMs = 200;
 const keepaliveTimeoutMs = 3_000;
 
+type Place = { readonly partition: number; readonly config: { readonly region?: string | undefined } };
+
 interface Endpoint {
-  readonly machine: { readonly partition: number };
+  readonly machine: Place;
   readonly enter: (run: () => unknown) => unknown;
 }
 
@@ -17,6 +19,8 @@ type Stream = (InFlightFrame & { readonly dueMs: number })[];
 export class PeerNetwork {
   /** The mean delay of a frame. */
   delayMs = 0;
+  /** The number of faults that currently separate the regions. */
+  regionSplits = 0;
   readonly #network = new MemoryNetwork((frame) => this.#send(frame));
   readonly #endpoints = new Map<NodeId, Endpoint>();
   readonly #streams = new Map<string, Stream>();
@@ -38,6 +42,10 @@ export class PeerNetwork {
           }),
       };
     };
+  }
+
+  connects(a: Place | undefined, b: Place | undefined): boolean {
+    return a?.partition === b?.partition && (this.regionSplits === 0 || a?.config.region === b?.config.region);
   }
 
   /** Breaks the streams of a process that has ended. */
@@ -71,7 +79,7 @@ export class PeerNetwork {
     const [frame, next] = stream;
     if (frame === undefined) return;
     const target = this.#endpoints.get(frame.to);
-    if (this.#endpoints.get(frame.from)?.machine.partition === target?.machine.partition) {
+    if (this.connects(this.#endpoints.get(frame.from)?.machine, target?.machine)) {
       stream.shift();
       if (next !== undefined) schedule(Math.max(0, next.dueMs - performance.now()), () => this.#deliver(stream));
       target?.enter(frame.arrive);

@@ -8,6 +8,7 @@ Run whole nodes on virtual time, and check their invariants. Exit with 1 after a
   --seeds FIRST[-LAST]  run these seeds (default: 1-20)
   --only NAME,…         run these workloads instead of those that the seed chooses
   --nodes N             override the seed's cluster size
+  --regions NAME,…      put each node in one of two regions; the first is the primary
   --namespace NAME      override the seed's namespace; "root" is the root namespace
   --rounds N            run N rounds (default: 3)
   --steps N             run N steps in each round (default: 60)
@@ -22,6 +23,7 @@ Run whole nodes on virtual time, and check their invariants. Exit with 1 after a
 export interface RunOptions {
   readonly only: readonly string[] | undefined;
   readonly nodes: number | undefined;
+  readonly regions: readonly string[] | undefined;
   readonly namespace: string | undefined;
   readonly rounds: number;
   readonly steps: number;
@@ -41,7 +43,7 @@ export interface SearchOptions extends RunOptions {
 }
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const;
-const replayed = { only: text, nodes: text, namespace: text, rounds: text, steps: text, mutant: text };
+const replayed = { only: text, nodes: text, regions: text, namespace: text, rounds: text, steps: text, mutant: text };
 
 export function readOptions(args: string[]): SearchOptions | 'help' {
   const options = {
@@ -65,6 +67,7 @@ export function readOptions(args: string[]): SearchOptions | 'help' {
     lastSeed: parse('seeds', last, Number(first)),
     only: values.only?.split(','),
     nodes: values.nodes === undefined ? undefined : parse('nodes', values.nodes, 1, 7),
+    regions: values.regions?.split(','),
     namespace: values.namespace,
     rounds: parse('rounds', values.rounds ?? '3'),
     steps: parse('steps', values.steps ?? '60'),

@@ -72,7 +72,8 @@ export async function runSeed(seed: number, options: RunOptions): Promise<RunRes
   tables.clear();
   diskEvents.removeAllListeners();
   const names = chosen.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
-  const summary = `nodes=${world.cluster.settings.nodes} namespace=${world.namespace ?? 'root'} ${names.join()}`;
+  const { regions, nodes } = world.cluster.settings;
+  const summary = `nodes=${regions?.join() ?? nodes} namespace=${world.namespace ?? 'root'} ${names.join()}`;
   return { summary, steps: run.steps, violations, trace };
 }
 
@@ -90,8 +91,11 @@ function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloa
 function createWorld(seed: number, options: RunOptions): World {
   const random = createRandom('cluster', seed);
   const [nodes, drawnNamespace] = [random.pick([1, 3]), random.pick(['root', 'root', 'team'])];
+  // Every seventh seed has two regions. They are small, because each node costs CPU time.
+  const regions = options.regions ?? ['east', 'west', ...createRandom('regions', seed).pick([[], ['west'], ['east']])];
+  const hasRegions = options.regions !== undefined || (options.nodes === undefined && seed % 7 === 0);
   const cluster = new SimulatedCluster({
-    nodes: options.nodes ?? nodes,
+    ...(hasRegions ? { nodes: regions.length, regions } : { nodes: options.nodes ?? nodes }),
     syncMs: random.pick([1, 5, 30, 100]),
     offloadMs: random.pick([1, 20, 300]),
     networkMs: random.pick([0.2, 2, 20]),

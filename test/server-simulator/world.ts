@@ -1,7 +1,14 @@
 import { EventEmitter } from 'node:events';
 import type { Operation } from '@lockstep/contract/engine';
 import type { SeededRandom } from '../simulator/random.ts';
-import { type Interval, type Request, type RequestOptions, type Response, sendRequest } from './client.ts';
+import {
+  type Interval,
+  isConfirmedByStandby,
+  type Request,
+  type RequestOptions,
+  type Response,
+  sendRequest,
+} from './client.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { loop, sleep } from './platform/virtual-time.ts';
 
@@ -19,6 +26,8 @@ export interface Rollback {
   readonly recoveryPointMs: number;
   /** Infinite until the rollback is known to have ended. */
   endMs: number;
+  /** True once a failback has repeated all revocations that a promotion lost. */
+  isFailedBack?: boolean;
 }
 
 /** Something that the cluster gave a client, and that grants access. */
@@ -36,6 +45,8 @@ export interface Credential {
 export interface Revocation extends Interval {
   readonly kind: string;
   readonly survivesRestore: boolean;
+  /** True if the response promised that no promotion loses the revocation. */
+  readonly isReplicated?: boolean;
   readonly credentials: readonly Credential[];
 }
 
@@ -46,7 +57,12 @@ export class World {
   readonly cluster: SimulatedCluster;
   /** The namespace in which the workloads run, or undefined for the root namespace. */
   readonly namespace: string | undefined;
-  readonly events = new EventEmitter<{ response: [Request, Response]; violation: [name: string, detail: string] }>();
+  readonly events = new EventEmitter<{
+    response: [Request, Response];
+    violation: [name: string, detail: string];
+    /** A fault is about to begin. */
+    fault: [];
+  }>();
   readonly credentials: Credential[] = [];
   readonly revocations: Revocation[] = [];
   readonly rollbacks: Rollback[] = [];
@@ -58,6 +74,7 @@ export class World {
   constructor(cluster: SimulatedCluster, namespace: string | undefined) {
     this.cluster = cluster;
     this.namespace = namespace;
+    cluster.post = (machine, path, data) => this.call('write', path, data, { ...inRoot, ...anonymous, machine });
   }
 
   /** Reports a violation. `name` is `INVARIANT` or `INVARIANT/CASE`, and must not depend on the seed. */
@@ -104,7 +121,8 @@ export class World {
   ): Promise<Response<Data>> => {
     const credentials = this.credentials.filter(({ sources }) => sources.includes(source));
     const response = requireOk(await send(), rules.kind);
-    this.revocations.push({ ...rules, credentials, sentMs: response.sentMs, receivedMs: response.receivedMs });
+    const { sentMs, receivedMs } = response;
+    this.revocations.push({ ...rules, credentials, sentMs, receivedMs, isReplicated: isConfirmedByStandby(response) });
     return response;
   };
 

@@ -38,7 +38,8 @@ export function installFiles(): void {
 }
 
 function openFile(path: string, flags: fs.OpenMode = 'r', mode?: fs.Mode): object {
-  const fd = fs.openSync(path, flags, mode);
+  // A real fsync would only cost time.
+  const fd = fs.openSync(path, typeof flags === 'number' ? flags & ~fs.constants.O_SYNC : flags, mode);
   descriptors.add(fd);
   const close = withDiskDelay(() => descriptors.delete(fd) && fs.closeSync(fd));
   return {

@@ -6,7 +6,11 @@ export const workload: Workload = {
   isAlways: true,
   setUp: async ({ revocations, listRollbacks, fail }) => {
     const isInForce = (revocation: Revocation): boolean =>
-      listRollbacks(revocation).every(({ kind }) => kind === 'restore' && revocation.survivesRestore);
+      listRollbacks(revocation).every(({ kind, isFailedBack }) =>
+        kind === 'restore'
+          ? revocation.survivesRestore
+          : revocation.isReplicated || (isFailedBack && revocation.survivesRestore),
+      );
     const tryCredential = async (credential: Credential, revocation: Revocation): Promise<void> => {
       // A rollback can begin during the request.
       if (isInForce(revocation) && (await credential.use()).ok && isInForce(revocation))

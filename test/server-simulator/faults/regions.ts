@@ -1,0 +1,115 @@
+// The procedures of docs/operations/regions.md: a switch, and a promotion with its failback.
+import { Readable } from 'node:stream';
+import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
+import { readLostEntries } from '@lockstep/server/node/recovery/read-lost-entries';
+import type { SeededRandom } from '../../simulator/random.ts';
+import { getContext, type Machine } from '../cluster.ts';
+import { invite, retry, waitForWrite, waitUntilJoined, writeLocally } from '../operator.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { inRoot, RequestFailure, type Rollback, type World } from '../world.ts';
+
+/** The time of a response, and the last entry that it can depend on. */
+type Observation = { readonly atMs: number; readonly index: number };
+type Recovery = { removed_nodes: string[]; last_index: number; last_term: number; commit_index: number };
+
+export const workload: Workload = {
+  isAlways: true,
+  setUp: async (world) => {
+    const { cluster, events, write } = world;
+    if (cluster.settings.regions === undefined) return {};
+    let [primary = '', standby = ''] = new Set(cluster.settings.regions);
+    await write('sys/storage/raft/autopilot/configuration', { server_stabilization_time: '1s' }, inRoot);
+    await waitForPrimary(world, primary);
+    const observations: Observation[] = [];
+    events.on('response', ({ machine }, { code, receivedMs }) => {
+      if (code === 'unavailable' || code === 'outcome-unknown') return;
+      const index = getContext(machine)?.consensus.status().raft.commit ?? Number.POSITIVE_INFINITY;
+      observations.push({ atMs: receivedMs, index });
+    });
+    const split: Operation = async (random) => {
+      await waitForWrite(world, random);
+      cluster.network.regionSplits++;
+      events.emit('fault');
+      await sleep(random.pick([10, 2_500, 5_000]));
+      cluster.network.regionSplits--;
+    };
+    const changePrimary: Operation = async (random, id) => {
+      if (random.chance(0.4)) await retry(() => write('sys/regions/switch', { region: standby }, inRoot));
+      else {
+        await split(random, id);
+        await promote(world, random, { region: standby, observations });
+      }
+      [primary, standby] = [standby, primary];
+      await waitForPrimary(world, primary);
+    };
+    // After a round, every node has every entry.
+    return { faults: { split }, eachRound: { changePrimary }, check: () => observations.splice(0) };
+  },
+};
+
+function waitForPrimary({ read }: World, region: string): Promise<void> {
+  return retry(async () => {
+    type Status = { primary: string; is_switching: boolean; members_without_region: string[] };
+    const { data } = await read<Status>('sys/regions', { check_seals: false }, inRoot);
+    if (data.primary !== region || data.is_switching || data.members_without_region.length > 0)
+      throw new RequestFailure(JSON.stringify(data));
+  });
+}
+
+async function promote(
+  world: World,
+  random: SeededRandom,
+  { region, observations }: { readonly region: string; readonly observations: readonly Observation[] },
+): Promise<void> {
+  const { cluster, rollbacks, write } = world;
+  const standby = cluster.machines.filter(({ config }) => config.region === region);
+  const old = cluster.machines.filter((machine) => !standby.includes(machine));
+  for (const machine of old) cluster.turnOff(machine);
+  // A node applies only entries that are on its disk, so every possible survivor has these.
+  const keptIndex = Math.min(...standby.map((machine) => getContext(machine)?.consensus.status().raft.applied ?? 0));
+  const recoveryPointMs = observations.find(({ index }) => index > keptIndex)?.atMs ?? performance.now();
+  const rollback: Rollback = { kind: 'promotion', recoveryPointMs, endMs: Number.POSITIVE_INFINITY };
+  rollbacks.push(rollback);
+  await retry(async () => {
+    const { data } = await writeLocally<{ state: string }>(world, random.pick(standby), 'sys/regions/promote');
+    if (data.state !== 'primary') throw new RequestFailure(`the region is ${data.state}`);
+  });
+  rollback.endMs = performance.now();
+  await retry(() => write('sys/leases/resume', {}, inRoot));
+  for (const machine of standby) await waitUntilJoined(world, machine);
+  await sleep(random.pick([0, 2_000]));
+  const results: boolean[] = [];
+  for (const machine of old) results.push(await retry(() => failBack(world, machine)));
+  rollback.isFailedBack = results.every(Boolean);
+  await Promise.all(old.map((machine) => waitUntilJoined(world, machine)));
+}
+
+/** Takes the steps of `lockstep region failback`. Returns false if the command would warn about missing entries. */
+async function failBack(world: World, { config }: Machine): Promise<boolean> {
+  const { recoveries } = (await world.read<{ recoveries: Recovery[] }>('sys/cluster/members', {}, inRoot)).data;
+  const unreadable: number[] = [];
+  const { node, compactedCount } = await readLostEntries({
+    directory: config.dataDirectory,
+    clusterId: config.clusterId,
+    uid: undefined,
+    recoveries: recoveries.map((recovery) => ({
+      removedNodes: recovery.removed_nodes.map(Number),
+      lastIndex: recovery.last_index,
+      lastTerm: recovery.last_term,
+      commit: recovery.commit_index,
+    })),
+    onBatch: async (batch) => {
+      const entries = batch.map(({ index, term, data }) => ({
+        index,
+        term,
+        data: Buffer.from(data).toString('base64'),
+      }));
+      const upload = { ...inRoot, body: Readable.from([Buffer.from(JSON.stringify({ entries }))]) };
+      const { data } = await world.write<{ unreadable_indexes: number[] }>('sys/regions/failback/repeat', {}, upload);
+      unreadable.push(...data.unreadable_indexes);
+    },
+  });
+  openPromotionFiles(config.dataDirectory).write('rejoin', { node, joinToken: await invite(world) });
+  return compactedCount + unreadable.length === 0;
+}

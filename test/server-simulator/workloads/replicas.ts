@@ -1,0 +1,46 @@
+// Invariant: nodes that have applied the same entries store the same records. The nodes' own digests are not consulted.
+import { existsSync } from 'node:fs';
+import { appliedIndexStorageKey, stateStorageKeyPrefix } from '@lockstep/storage/state-key';
+import { decryptStateValue } from '@lockstep/storage/stored-value';
+import { getContext, type Machine } from '../cluster.ts';
+import { tables } from '../platform/memory-level.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Workload } from '../workload.ts';
+import { minuteMs } from '../world.ts';
+
+export const workload: Workload = {
+  isAlways: true,
+  setUp: async ({ cluster: { machines }, fail }) => {
+    const check = async (): Promise<void> => {
+      if (machines.length === 1) return;
+      const listIndexes = (): unknown[] => machines.map((one) => getRows(one).get(appliedIndexStorageKey)?.join());
+      for (const deadlineMs = performance.now() + minuteMs; new Set(listIndexes()).size > 1; await sleep(20))
+        if (performance.now() > deadlineMs) return fail('replica-lags', listIndexes().join(' '));
+      const states = machines.map(readRecords);
+      for (const key of new Set(states.flatMap((state) => [...state.keys()]))) {
+        const records = states.map((state) => state.get(key) ?? 'none');
+        if (new Set(records).size > 1) fail('replicas-differ', `${key}: ${records.join(', ')}`);
+      }
+    };
+    return { check, finish: check };
+  },
+};
+
+/** Returns the rows of a machine's newest complete state database. */
+function getRows({ config }: Machine): ReadonlyMap<string, Buffer> {
+  const own = [...tables].filter(([path]) => path.startsWith(`${config.dataDirectory}/state/`) && existsSync(path));
+  return own.findLast(([, { values }]) => values.has(appliedIndexStorageKey))?.[1].values ?? new Map();
+}
+
+/** Returns the version and plaintext of each record. Every node encrypts with its own nonces. */
+function readRecords(machine: Machine): ReadonlyMap<string, string> {
+  const sealer = getContext(machine)?.sealController.barrier.values();
+  if (sealer === undefined) throw new Error(`${machine.name} is sealed`);
+  const records = new Map<string, string>();
+  for (const [key, stored] of getRows(machine)) {
+    if (!key.startsWith(stateStorageKeyPrefix)) continue;
+    const { version, value } = decryptStateValue(sealer, Buffer.from(key, 'latin1').toString(), stored);
+    records.set(key, `${version} ${Buffer.from(value).toString('hex')}`);
+  }
+  return records;
+}
