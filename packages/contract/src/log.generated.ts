@@ -100,6 +100,8 @@ export interface Restore {
   readonly timeOffsetMs: number;
   /** Encoded CarriedContainments of the replaced state. */
   readonly containments: Uint8Array | undefined;
+  /** Encoded Recoveries of the replaced state. They describe the members, which a restore keeps. */
+  readonly recoveries: Uint8Array | undefined;
 }
 export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
   savedId: wire.text(1),
@@ -107,6 +109,7 @@ export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
   versionOffset: wire.uint(3),
   timeOffsetMs: wire.uint(4),
   containments: wire.optionalBytes(5),
+  recoveries: wire.optionalBytes(6),
 });
 
 /** A forced recovery that an operator ran on a stopped node after permanent loss of quorum. */
@@ -406,6 +409,8 @@ export interface Restored {
   readonly timeOffsetMs: number;
   /** See Restore. */
   readonly containments: Uint8Array | undefined;
+  /** See Restore. */
+  readonly recoveries: Uint8Array | undefined;
 }
 export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   index: wire.uint(1),
@@ -414,6 +419,7 @@ export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   versionOffset: wire.uint(4),
   timeOffsetMs: wire.uint(5),
   containments: wire.optionalBytes(6),
+  recoveries: wire.optionalBytes(7),
 });
 
 /** A keyed checksum of the whole state (every storage key, version and value) at the given log index. */

@@ -31,6 +31,8 @@ export interface LastRestoreRecord {
   readonly savedId: string;
   /** See `Restore.containments`. */
   readonly containments: Uint8Array | undefined;
+  /** See `Restore.recoveries`. */
+  readonly recoveries: Uint8Array | undefined;
   /** Minimum timestamp of the log entries that follow the restore. */
   readonly timeMs: number;
   /** Offset for value versions: a value's version is the log index of its last write plus this offset. */

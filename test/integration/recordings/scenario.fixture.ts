@@ -361,6 +361,7 @@ export class BackwardCompatibilityScenario {
       timeOffsetMs: 0,
       versionOffset: 0,
       containments: undefined,
+      recoveries: undefined,
     };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);

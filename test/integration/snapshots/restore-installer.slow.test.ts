@@ -40,7 +40,14 @@ const save = (): Promise<Buffer> => saveSnapshotToBuffer(node);
 const getFileId = (file: Buffer): string => file.subarray(-32).toString('hex');
 
 function proposeRestore(savedId: string, timeMs = node.clock.wallMs()): void {
-  const restore = { savedId, timeMs, timeOffsetMs: 0, versionOffset: 0, containments: undefined };
+  const restore = {
+    savedId,
+    timeMs,
+    timeOffsetMs: 0,
+    versionOffset: 0,
+    containments: undefined,
+    recoveries: undefined,
+  };
   const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
   node.consensus.proposeControl(data, () => undefined);
 }

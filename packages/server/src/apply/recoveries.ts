@@ -2,6 +2,8 @@ import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { recoveryHistoryEntriesMax } from '../limits.ts';
 
 /**
@@ -12,6 +14,22 @@ export function recordRecovery(state: WritableState, recovery: Recovery | undefi
   if (recovery === undefined) return;
   const recoveries = [...readRecoveries(state), recovery].slice(-recoveryHistoryEntriesMax);
   state.put(recoveryHistoryStorageKey, recoveriesCodec.encode({ recoveries }));
+}
+
+/** Returns the encoded history for a restore's log entry. Excluded nodes need the history to rejoin and to fail back. */
+export function captureRecoveries(state: StateDb): Uint8Array | undefined {
+  return getUnwrittenRecoveries(state) ?? state.mountState(rootNamespaceMounts.system).get(recoveryHistoryStorageKey);
+}
+
+/** Replaces the snapshot's history with the cluster's, if `writer` belongs to the first entry after a restore. */
+export function writeCarriedRecoveries(state: StateDb, writer: LogEntryWriteBuffer): void {
+  const carried = getUnwrittenRecoveries(state);
+  if (carried !== undefined)
+    writer.mount(rootNamespaceMounts.system).put(recoveryHistoryStorageKey, Buffer.from(carried));
+}
+
+function getUnwrittenRecoveries({ restored, appliedIndex }: StateDb): Uint8Array | undefined {
+  return restored?.index === appliedIndex ? restored.recoveries : undefined;
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */

@@ -19,7 +19,7 @@ import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { rejectOutdatedState } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
-import { recordRecovery } from './recoveries.ts';
+import { recordRecovery, writeCarriedRecoveries } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
@@ -261,6 +261,7 @@ export class NodeStateMachine implements StateMachine {
     let events: readonly EventRecord[] = [];
     const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
     this.#state.applyEntry(entry.index, (writer) => {
+      writeCarriedRecoveries(this.#state, writer);
       if (entry.type === 'control') this.#applyRecovery(writer, entry);
       if (body === undefined) return;
       this.#advanceTime(writer, body.timeMs);

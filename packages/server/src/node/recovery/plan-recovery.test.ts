@@ -74,7 +74,7 @@ const restore = (index: number): DiskStateBeforeRecovery['controls'][number] => 
   data: encodeControlEntry({
     seal: undefined,
     bootstrap: new Uint8Array(0),
-    restore: { savedId, timeMs: 1, timeOffsetMs: 0, versionOffset: 1, containments: undefined },
+    restore: { savedId, timeMs: 1, timeOffsetMs: 0, versionOffset: 1, containments: undefined, recoveries: undefined },
   }),
 });
 const state = (options: Partial<DiskStateBeforeRecovery['state']>): Pick<DiskStateBeforeRecovery, 'state'> => ({

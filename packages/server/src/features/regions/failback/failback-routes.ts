@@ -7,6 +7,8 @@ import { type JsonObject, tryParseJson } from '@lockstep/contract/json';
 import type { EntryBody } from '@lockstep/contract/log.generated';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { transactionBytesMax } from '@lockstep/core/limits';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { readRecoveries } from '../../../apply/recoveries.ts';
 import type { SealController } from '../../../apply/seal-controller.ts';
 import { decodeTransaction, type Transaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { recordInBatches } from '../../../request/batches.ts';
@@ -65,7 +67,7 @@ const bodyFields = {
 
 async function handleEntries(node: FailbackContext, request: ApiRequest, mustRepeat: boolean): Promise<Reply> {
   const { runtime } = node;
-  if (runtime.rollback.epochs.length === 0)
+  if (readRecoveries(runtime.state(clusterMounts.system)).length === 0)
     throw new LockstepError('failed-precondition', 'this cluster was never promoted or recovered: it has lost nothing');
   const transactions: JsonObject[] = [];
   const unreadable: number[] = [];

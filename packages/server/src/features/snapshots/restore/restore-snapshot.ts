@@ -11,6 +11,7 @@ import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
+import { captureRecoveries } from '../../../apply/recoveries.ts';
 import { rootNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
@@ -322,7 +323,7 @@ export class SnapshotRestorer {
     held.use(consensus.holdTransactions());
     const { lastIndex, term } = consensus.status().raft;
     await this.#waitUntilApplied(lastIndex);
-    const carried = { containments: undefined };
+    const carried = { containments: undefined, recoveries: captureRecoveries(this.#deps.state) };
     for (const capture of options.captures) Object.assign(carried, await capture());
     this.#requireReady();
     if (consensus.status().raft.term !== term)
