@@ -42,7 +42,7 @@ interface Delays {
 export interface Machine {
   readonly name: string;
   readonly address: string;
-  /** The contents of the configuration file. */
+  /** The configuration file, without an identity that a rejoin has replaced. */
   startConfig: StartConfig;
   /** The configuration of the last start, with the node's identity. */
   config: NodeConfig;
@@ -166,6 +166,7 @@ export class SimulatedCluster {
     const write = (line: string): void => void this.events.emit('log', line);
     const log = createLogger({ node: machine.name, wallMs: system.wallMs, write });
     const start = dropReplacedIdentity(machine.startConfig);
+    machine.startConfig = start;
     // Without this file name, a node that has no invitation would open a port to receive one.
     if (start.kind === 'dynamic') Object.assign(start.config, { joinTokenFile: getJoinTokenFile(machine) });
     try {

@@ -11,12 +11,12 @@ import { anonymous, inRoot, minuteMs, RequestFailure, requireOk, type World } fr
 /** Waits up to two seconds for a moment at which a write is at risk: the leader's fsync or the acknowledgement. */
 export async function waitForWrite({ cluster, events }: World, random: SeededRandom): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const onSync = (machine: unknown): unknown => machine === cluster.leader && resolve();
+  const onSync = (machine: unknown): unknown => machine === cluster.leader && random.chance(0.6) && resolve();
   const onResponse = ({ operation }: Request, { ok }: Response): unknown => ok && operation === 'write' && resolve();
-  if (random.chance(0.6)) diskEvents.on('sync', onSync);
+  if (random.chance(0.5)) diskEvents.on('sync', onSync);
   else events.on('response', onResponse);
   schedule(random.between(0, 2_000), resolve);
-  if (random.chance(0.6)) events.emit('fault');
+  if (random.chance(0.7)) events.emit('fault');
   await promise;
   diskEvents.off('sync', onSync);
   events.off('response', onResponse);

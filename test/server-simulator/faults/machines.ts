@@ -10,11 +10,15 @@ type Change = (machine: Machine, random: SeededRandom) => unknown;
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { cluster } = world;
+    const faults = { ...createMachineFaults(world), ...(cluster.machines.length > 1 && createPeerFaults(world)) };
+    // These two matter only within a few milliseconds of a write, so some seeds repeat them.
+    const repeated = choices.pick<string[]>([[], ['resetStreams'], ['resetStreams', 'powerCut']]);
     return {
       operations: { skipTime: (random) => (cluster.suspendedMs += 1_000 * random.pick([10, 60, 60, 300, 1_200])) },
-      faults: { ...createMachineFaults(world), ...(cluster.machines.length > 1 && createPeerFaults(world)) },
+      faults,
+      eachRound: Object.fromEntries(Object.entries(faults).filter(([name]) => repeated.includes(name))),
     };
   },
 };
@@ -26,8 +30,12 @@ function createMachineFaults(world: World): Operations {
     crash: onMachine(world, [100, 1_000, 3_000], (machine) => cluster.crash(machine), start),
     restart: onMachine(world, [100], (machine) => cluster.stop(machine), start),
     powerCut: async (random) => {
+      for (const machine of cluster.machines) machine.syncMs = 100;
       await waitForWrite(world, random);
-      for (const machine of cluster.machines) cluster.crash(machine);
+      for (const machine of cluster.machines) {
+        cluster.crash(machine);
+        machine.syncMs = cluster.settings.syncMs;
+      }
       // A quorum may elect a leader before the machine with the longest log is back.
       await Promise.all(
         cluster.machines.map((machine) => sleep(random.pick([50, 50, 2_500])).then(() => cluster.start(machine))),
@@ -66,7 +74,9 @@ function createPeerFaults(world: World): Operations {
   };
   return {
     isolate: onMachine(world, [500, 4_000, 7_000], isolate, (machine) => (machine.partition = 0)),
-    resetStreams: onMachine(world, [50], reset, reset),
+    resetStreams: async (random, id) => {
+      for (let count = 0; count < 3; count++) await onMachine(world, [1, 20], reset, reset)(random, id);
+    },
     installSnapshot: onMachine(
       world,
       [3_000],

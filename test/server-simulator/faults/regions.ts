@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
 import { readLostEntries } from '@lockstep/server/node/recovery/read-lost-entries';
 import type { SeededRandom } from '../../simulator/random.ts';
+import type { Response } from '../client.ts';
 import { getContext, type Machine } from '../cluster.ts';
 import { invite, retry, waitForWrite, waitUntilJoined, writeLocally } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
@@ -11,6 +12,7 @@ import { inRoot, RequestFailure, type Rollback, type World } from '../world.ts';
 
 /** The time of a response, and the last entry that it can depend on. */
 type Observation = { readonly atMs: number; readonly index: number };
+type Promotion = { readonly region: string; readonly observations: readonly Observation[] };
 type Recovery = { removed_nodes: string[]; last_index: number; last_term: number; commit_index: number };
 
 export const workload: Workload = {
@@ -27,22 +29,13 @@ export const workload: Workload = {
       const index = getContext(machine)?.consensus.status().raft.commit ?? Number.POSITIVE_INFINITY;
       observations.push({ atMs: receivedMs, index });
     });
-    const split: Operation = async (random) => {
-      await waitForWrite(world, random);
-      cluster.network.regionSplits++;
-      events.emit('fault');
-      await sleep(random.pick([10, 2_500, 5_000]));
-      cluster.network.regionSplits--;
-    };
-    const changePrimary: Operation = async (random, id) => {
+    const changePrimary: Operation = async (random) => {
       if (random.chance(0.4)) await retry(() => write('sys/regions/switch', { region: standby }, inRoot));
-      else {
-        await split(random, id);
-        await promote(world, random, { region: standby, observations });
-      }
+      else await losePrimary(world, random, { region: standby, observations });
       [primary, standby] = [standby, primary];
       await waitForPrimary(world, primary);
     };
+    const split: Operation = (random) => splitRegions(world, random);
     // After a round, every node has every entry.
     return { faults: { split }, eachRound: { changePrimary }, check: () => observations.splice(0) };
   },
@@ -57,11 +50,33 @@ function waitForPrimary({ read }: World, region: string): Promise<void> {
   });
 }
 
-async function promote(
-  world: World,
-  random: SeededRandom,
-  { region, observations }: { readonly region: string; readonly observations: readonly Observation[] },
-): Promise<void> {
+async function splitRegions(world: World, random: SeededRandom, onSplit?: () => void): Promise<void> {
+  await waitForWrite(world, random);
+  world.cluster.network.regionSplits++;
+  world.events.emit('fault');
+  onSplit?.();
+  await sleep(random.pick([10, 2_500, 5_000]));
+  world.cluster.network.regionSplits--;
+}
+
+/** Invariant: a failback repeats the revocation of a token, which never reached the standby. */
+async function losePrimary(world: World, random: SeededRandom, promotion: Promotion): Promise<void> {
+  const { cluster, rollbacks, call, write, fail } = world;
+  const { auth, sentMs } = await retry(() => write('auth/token/create', { policies: ['default'], ttl: '24h' }, inRoot));
+  const token = auth.client_token;
+  const revoke = (): Promise<Response> =>
+    call('write', 'auth/token/revoke', { token }, { ...inRoot, machine: cluster.leader });
+  const revoked = Promise.withResolvers<Response>();
+  await sleep(200);
+  await splitRegions(world, random, () => revoked.resolve(revoke()));
+  const { isFailedBack } = await promote(world, random, promotion);
+  const works =
+    (await revoked.promise).ok && (await call('read', 'auth/token/lookup-self', {}, { ...inRoot, token })).ok;
+  const isRestored = rollbacks.some(({ kind, endMs }) => kind === 'restore' && endMs >= sentMs);
+  if (works && isFailedBack === true && !isRestored) fail('revoked-works/failback', auth.accessor);
+}
+
+async function promote(world: World, random: SeededRandom, { region, observations }: Promotion): Promise<Rollback> {
   const { cluster, rollbacks, write } = world;
   const standby = cluster.machines.filter(({ config }) => config.region === region);
   const old = cluster.machines.filter((machine) => !standby.includes(machine));
@@ -83,11 +98,15 @@ async function promote(
   for (const machine of old) results.push(await retry(() => failBack(world, machine)));
   rollback.isFailedBack = results.every(Boolean);
   await Promise.all(old.map((machine) => waitUntilJoined(world, machine)));
+  return rollback;
 }
 
 /** Takes the steps of `lockstep region failback`. Returns false if the command would warn about missing entries. */
 async function failBack(world: World, { config }: Machine): Promise<boolean> {
   const { recoveries } = (await world.read<{ recoveries: Recovery[] }>('sys/cluster/members', {}, inRoot)).data;
+  // After a restore, the history returns with the next entry.
+  if (!recoveries.some(({ removed_nodes }) => removed_nodes.includes(String(config.node.id))))
+    throw new RequestFailure('the cluster does not report the promotion');
   const unreadable: number[] = [];
   const { node, compactedCount } = await readLostEntries({
     directory: config.dataDirectory,

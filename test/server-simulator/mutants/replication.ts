@@ -39,6 +39,12 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
+    name: 'failback-repeats-nothing',
+    invariant: 'revoked-works/failback',
+    workloads: ['kv'],
+    patches: [{ module: '/failback/failback-routes.ts', from: 'if (mustRepeat) await', to: 'if (false) await' }],
+  },
+  {
     name: 'standby-not-awaited',
     invariant: 'lost-write/replicated',
     workloads: ['kv'],

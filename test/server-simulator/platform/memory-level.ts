@@ -54,7 +54,7 @@ export const diskEvents = new EventEmitter<{ sync: [machine: unknown] }>().setMa
 export function losePower(directory: string): void {
   for (const [path, table] of tables) {
     if (!path.startsWith(directory)) continue;
-    const lost = table.unsynced.splice(loop.random.below(table.unsynced.length + 1));
+    const lost = table.unsynced.splice(loop.random.chance(0.5) ? 0 : loop.random.below(table.unsynced.length + 1));
     for (const row of lost.flat().toReversed()) table.set(row);
     table.unsynced = [];
   }
