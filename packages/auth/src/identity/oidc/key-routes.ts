@@ -58,13 +58,22 @@ async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityF
   const key =
     updated.algorithm === before.algorithm
       ? await ensureCurrentAndNextKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
-      : await rotateKey(call, updated, { verificationSeconds: updated.verificationSeconds, all: true });
+      : await rotateKey(
+          call,
+          { ...updated, versions: pinAlgorithm(before) },
+          { verificationSeconds: updated.verificationSeconds, all: true },
+        );
   return { facts: [{ type: 'oidcKeyStored', ...key }], reply: {} };
 }
 
 /** Returns the key's next rotation time: the scheduled time or one rotation period from now, whichever is earlier. */
 function getNextRotationMs(call: Call, { nextRotationMs: rotatesMs, rotationSeconds }: OidcKey): number {
   return rotatesMs === 0 ? 0 : Math.min(rotatesMs, call.now + rotationSeconds * 1000);
+}
+
+/** Adds the key's algorithm to each JWK that has none, so that earlier tokens verify after the algorithm changes. */
+function pinAlgorithm({ versions, algorithm: alg }: OidcKey): OidcKey['versions'] {
+  return versions.map((version) => ({ ...version, jwk: JSON.stringify({ alg, ...JSON.parse(version.jwk) }) }));
 }
 
 async function rotate(

@@ -105,6 +105,19 @@ describe('an identity token', () => {
     expect((await kids()).some((kid) => kid === before[0])).toBe(false);
   });
 
+  it('verifies after its key has changed to another algorithm', async () => {
+    const tried = createHarness();
+    const tokens: string[] = [];
+    for (const algorithm of ['ES256', 'EdDSA', 'ES384']) {
+      await tried.request('write', 'oidc/key/k', { algorithm, allowed_client_ids: '*' });
+      await tried.request('write', 'oidc/role/web', { key: 'k' });
+      tokens.push(await issueToken(tried));
+      await tried.request('write', 'oidc/key/k/rotate');
+      tokens.push(await issueToken(tried));
+    }
+    for (const token of tokens) expect((await verifyToken(tried, token)).sub).toBe('e-1');
+  });
+
   it('requires an entity and a role that the key allows', async () => {
     await expect(issueToken(createHarness())).rejects.toThrow('role "web" not found');
     const withoutEntity = createHarness({ entityId: '' });

@@ -111,7 +111,7 @@ export function listPublishedKeyVersions(call: Call, names: readonly string[]): 
     const key = findSigningKey(call, name);
     const versions =
       key?.versions.filter((version) => isActiveKeyVersion(version) || version.expiresMs > call.now) ?? [];
-    return versions.map((version) => ({ ...version, algorithm: key?.algorithm ?? '' }));
+    return versions.map((version) => ({ ...version, algorithm: JSON.parse(version.jwk).alg ?? key?.algorithm }));
   });
 }
 
