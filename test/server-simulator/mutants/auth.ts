@@ -1,0 +1,41 @@
+import type { ServerMutant } from '../mutant.ts';
+
+type Row = readonly [name: string, workload: string, invariant: string, module: string, from: string, to: string];
+
+// biome-ignore format: a table, one row for each mutant
+const rows: readonly Row[] = [
+  ['child-token-is-orphan', 'tokens', 'wrongly-allowed/token/ancestor', '/create-token.ts', 'if (isOrphan)', 'if (true)'],
+  ['renewal-ignores-age', 'tokens', 'wrongly-allowed/token/renewal', '/renew-token.ts', 'call.now - token.createdMs', '0'],
+  ['renewal-not-stored', 'tokens', 'wrongly-denied/token', '/token/apply.ts', '{ ...record, ...renewed }', 'record'],
+  ['child-gains-policy', 'tokens', 'wrongly-allowed/token/forbidden', '/token-policies.ts', 'requested.every(', 'requested.some('],
+  ['cubbyhole-keeps-deleted', 'tokens', 'lost-write/cubbyhole', '/cubbyhole/engine.ts', 'state.delete(cubbyholePrefix(fact.tokenId) + fact.path);', ''],
+  ['rewrap-keeps-token', 'wrapping', 'wrongly-allowed/wrapping/used-up', '/wrapping-routes.ts', '...unwrap(response),', '...unwrap(response), facts: [],'],
+  ['secret-id-use-races', 'logins', 'wrongly-allowed/secret-id/used-up', '/approle/log-in.ts', 'reply: {},', "reply: {}, ignoresConflicts: 'mutant',"],
+  ['wrapping-lasts-longer', 'wrapping', 'wrongly-allowed/wrapping/expired', '/token/apply.ts', '...fact, renewedMs: 0,', '...fact, expiresMs: fact.expiresMs + 1e3 * fact.ttlSeconds, renewedMs: 0,'],
+  ['lockout-starts-late', 'logins', 'wrongly-allowed/password/locked', '/lockout/failures.ts', 'count >= threshold', 'count > threshold'],
+  ['jwt-audience-ignored', 'logins', 'wrongly-allowed/jwt/aud', '/jwt/log-in.ts', 'requireAudience(claims, role.boundAudiences);', ''],
+  ['passcode-works-twice', 'logins', 'wrongly-allowed/mfa', '/check-passcodes.ts', 'isUsed && !attempt.isRetry', 'false'],
+  ['nested-groups-ignored', 'identity', 'wrongly-denied/policy', '/read-identity.ts', 'pending.push(parent.id);', ''],
+  ['report-omits-grant', 'identity', 'access-report/omits', '/read-identity.ts', 'TBD', ''],
+  ['oidc-rotation-keeps-key', 'oidc-keys', 'oidc-key-stops-rotating', '/oidc/signing-keys.ts', 'all || version === signing', 'all'],
+  ['retired-key-unpublished', 'oidc-keys', 'jwt/key-not-published', '/oidc/signing-keys.ts', 'verificationSeconds * 1000', '0'],
+  ['oidc-code-works-twice', 'oidc-provider', 'wrongly-allowed/oidc-code/used-up', '/token-route.ts', 'if (isRedeemed(grant))', 'if (false)'],
+  ['pkce-ignored', 'oidc-provider', 'wrongly-allowed/oidc/code_verifier', '/token-route.ts', 'hashCredential(verifier) !== grant.verifierHash', 'false'],
+  ['setting-not-reset', 'auth-settings', 'lost-write/auth-settings', '/role-settings.ts', '[names[0]]: getDefaultValue(names[0]),', ''],
+];
+
+export const mutants: readonly ServerMutant[] = [
+  ...rows.map(([name, workload, invariant, module, from, to]) => {
+    return { name, invariant, workloads: [workload], patches: [{ module, from, to }] };
+  }),
+  // Issue 74: a deferral overwrites a newer time, and the early run then sets no timer.
+  {
+    name: 'lost-timer',
+    invariant: 'oidc-timer/lost',
+    workloads: ['oidc-keys'],
+    patches: [
+      { module: '/job-recorder.ts', from: '[this.timerUnchanged]', to: '[]' },
+      { module: '/timer-runner.ts', from: 'dueMs > run.now', to: 'false' },
+    ],
+  },
+];

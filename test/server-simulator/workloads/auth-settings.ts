@@ -1,0 +1,116 @@
+// Invariant: the settings of auth methods keep their last acknowledged write or deletion, and a read returns no password.
+import { posix } from 'node:path';
+import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
+import { startSequence } from '../access-oracle.ts';
+import { Register } from '../register.ts';
+import type { Workload } from '../workload.ts';
+import { anonymous, dayMs, requireOk } from '../world.ts';
+
+const types = ['approle', 'aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc'];
+const [url, password] = ['https://127.0.0.1:1', 'password-in-auth-settings'];
+const marker = /\b7654\d{3}\b/;
+const imported = { hmac: 'a'.repeat(64), accessor: 'imported', created_ms: 1, expires_ms: 0, num_uses: 0 };
+const unmodeledWrites = Object.entries({
+  'approle/role/period/bind-secret-id': { bind_secret_id: true },
+  'approle/role/period/bound-cidr-list': { bound_cidr_list: '127.0.0.0/8' },
+  'approle/role/period/secret-id-bound-cidrs': { secret_id_bound_cidrs: '127.0.0.0/8' },
+  'approle/role/period/token-bound-cidrs': { token_bound_cidrs: '127.0.0.0/8' },
+  'approle/role/period/custom-secret-id': { secret_id: password },
+  'approle/role/period/secret-id/lookup': { secret_id: password },
+  'approle/import/secret-ids/period': { hmac_secret: password, credentials: [imported] },
+  'approle/role/period/secret-id-accessor/lookup': { secret_id_accessor: 'imported' },
+  'aws/config/identity': { iam_alias: 'unique_id' },
+  'cert/config': { disable_binding: true },
+  'cert/import/crls/imported': { serials: ['1'] },
+});
+
+/** Returns a body for each path. A read returns `value`, which is a number that matches `marker`. */
+function buildBodies(value: string, certificate: string): { readonly [path: string]: object } {
+  const token = { token_ttl: value };
+  const jwtRole = { ...token, role_type: 'jwt', user_claim: 'sub', bound_subject: 'a' };
+  const settings = [
+    'policies',
+    'period',
+    'token-ttl',
+    'token-max-ttl',
+    'token-num-uses',
+    'secret-id-num-uses',
+    'secret-id-ttl',
+  ];
+  return {
+    ...Object.fromEntries(
+      settings.map((name) => [`approle/role/${name}/${name}`, { [name.replaceAll('-', '_')]: value }]),
+    ),
+    'aws/config/client': { access_key: value, secret_key: password, sts_endpoint: url, iam_endpoint: url },
+    'aws/config/sts/111122223333': { sts_role: `arn:aws:iam::111122223333:role/${value}` },
+    'aws/role/a': {
+      ...token,
+      bound_iam_principal_arn: 'arn:aws:iam::111122223333:role/*',
+      resolve_aws_unique_ids: false,
+    },
+    'cert/certs/a': { ...token, certificate },
+    'github/config': { ...token, organization: 'acme', organization_id: 7, base_url: url },
+    'github/map/teams/a': { value },
+    'github/map/users/a': { value },
+    'jwt/role/a': jwtRole,
+    'kubernetes/config': {
+      kubernetes_host: `${url}/${value}`,
+      kubernetes_ca_cert: certificate,
+      token_reviewer_jwt: password,
+    },
+    'kubernetes/role/a': { ...token, bound_service_account_names: 'a', bound_service_account_namespaces: 'a' },
+    'ldap/config': { ...token, url: 'ldaps://127.0.0.1:1', binddn: 'cn=a', bindpass: password, userdn: 'ou=a' },
+    'ldap/groups/a': { policies: value },
+    'ldap/users/a': { policies: value },
+    'oidc/config': { jwt_validation_pubkeys: [certificate], bound_issuer: value },
+    'oidc/role/a': jwtRole,
+  };
+}
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { call, write, remove, fail, cluster } = world;
+    world.secrets.add(password);
+    const ca = await TestCertificate.root('ca', cluster.wallMs);
+    for (const type of types) await write(`sys/auth/settings-${type}`, { type });
+    const objects = Object.keys(buildBodies('', '')).map((path) => ({ path, register: new Register(world, '') }));
+    for (const { path } of objects) if (path.startsWith('approle')) await write(`auth/settings-${posix.dirname(path)}`);
+    const read = async ({ path, register }: (typeof objects)[number]): Promise<void> => {
+      const response = await call('read', `auth/settings-${path}`);
+      const text = response.status === 404 ? '' : JSON.stringify(requireOk(response).data ?? '');
+      if (text.includes(password)) fail('password-revealed', path);
+      if (!register.listPossible(response).includes(marker.exec(text)?.[0] ?? ''))
+        fail('lost-write/auth-settings', `${path}: ${text}`);
+    };
+    return {
+      operations: {
+        change: async (random, id) => {
+          const { path, register } = random.pick(objects);
+          const value = path.endsWith('config') || random.chance(0.6) ? `${7_654_000 + (id % 1_000)}` : '';
+          const [full, body] = [`auth/settings-${path}`, buildBodies(value, ca.pem)[path]];
+          await register.write(value, () => (value === '' ? call('delete', full) : call('write', full, body)));
+          await read({ path, register });
+        },
+        useCertificate: async (random, id) => {
+          const [expect, name, mount] = [startSequence(world, 86_400), `role-${id}`, 'auth/settings-cert'];
+          const root = await TestCertificate.root(name, cluster.wallMs);
+          const [leaf, other] = [await root.issue({ commonName: 'web' }), await root.issue({ commonName: 'web2' })];
+          const logIn = ({ der }: TestCertificate) =>
+            call('write', `${mount}/login`, { name }, { ...anonymous, clientCertificate: () => der });
+          await write(`${mount}/certs/${name}`, { certificate: root.pem, allowed_common_names: 'web' });
+          await expect('certificate', true, logIn(leaf));
+          await expect('certificate/other', false, logIn(random.pick([other, await ca.issue({ commonName: 'web' })])));
+          await write(`${mount}/crls/${name}`, { crl: await root.crl([leaf], cluster.wallMs + 2 * dayMs) });
+          await expect('certificate/revoked', false, logIn(leaf));
+          for (const kind of ['crls', 'certs']) await remove(`${mount}/${kind}/${name}`);
+        },
+      },
+      check: () => Promise.all(objects.map(read)),
+      finish: async () => {
+        for (const [path, body] of unmodeledWrites) await write(`auth/settings-${path}`, body);
+        for (const [path] of unmodeledWrites) if (/bound|bind/.test(path)) await remove(`auth/settings-${path}`);
+        for (const type of types) await remove(`sys/auth/settings-${type}`);
+      },
+    };
+  },
+};

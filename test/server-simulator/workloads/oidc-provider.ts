@@ -1,0 +1,130 @@
+// Invariants: only an assigned entity gets tokens, a code or refresh token works once and only for its client, and ID tokens verify.
+import { hash } from 'node:crypto';
+import { type CredentialLimits, CredentialModel, startSequence } from '../access-oracle.ts';
+import type { Interval, Response } from '../client.ts';
+import { checkJwt, createJwtLogin, type JwtLogin } from '../jwt.ts';
+import { Register } from '../register.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+
+/** A code, refresh token or access token. */
+type Use = () => Promise<unknown>;
+type Users = JwtLogin & { readonly assigned: Register<readonly string[]>; readonly uses: Use[] };
+
+const provider = 'identity/oidc/provider/apps';
+const [redirect_uri, client_secret] = ['http://127.0.0.1/back', 'client-secret-'.repeat(3)];
+const lifetimes = { id_token_ttl: 600, access_token_ttl: 900, refresh_token_ttl: 1_800 };
+const client = { key: 'apps', assignments: 'apps', redirect_uris: redirect_uri, ...lifetimes };
+const resources = Object.entries({
+  'key/apps': { algorithm: 'ES256', allowed_client_ids: '*' },
+  'assignment/apps': {},
+  'scope/apps': { template: '{"entity": {{identity.entity.id}}}' },
+  'provider/apps': { issuer: 'https://127.0.0.1', allowed_client_ids: 'web,native', scopes_supported: 'apps' },
+  'client/web': { ...client, client_id: 'web', client_secret },
+  'client/native': { ...client, client_id: 'native', client_type: 'public' },
+  'client/unlisted': { ...client, client_id: 'unlisted' },
+});
+const wrongAuthorizations = [
+  { redirect_uri: `${redirect_uri}/x` },
+  { client_id: 'unlisted' },
+  { client_id: 'native', code_challenge: '' },
+];
+const wrongClients = [{ client_id: 'native' }, { client_secret: 'wrong' }, { client_secret: '' }];
+const wrongBindings = [{ code_verifier: 'x'.repeat(43) }, { code_verifier: '' }, { redirect_uri: `${redirect_uri}/x` }];
+
+const parse = ({ body }: Response) => JSON.parse(body.toString());
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { call, write, remove } = world;
+    const users: Users = {
+      ...(await createJwtLogin(world, 'oidc-users')),
+      assigned: new Register<readonly string[]>(world, []),
+      uses: [],
+    };
+    world.secrets.add(client_secret);
+    for (const [path, body] of resources) await write(`identity/oidc/${path}`, body);
+    const entities = await Promise.all(['ann', 'bob'].map(async (name) => (await users.logIn(name)).auth.entity_id));
+    const assign = (entity_ids: readonly string[]) =>
+      users.assigned.write(entity_ids, () => call('write', 'identity/oidc/assignment/apps', { entity_ids }));
+    await assign(entities);
+    return {
+      operations: {
+        assign: (random) => assign(entities.filter(() => random.chance(0.8))),
+        authorize: authorize(world, users),
+        use: (random) => pickRecent(random, users.uses)(),
+      },
+      check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreRequestFailure))),
+      finish: async () => {
+        for (const [path] of resources.toReversed()) await remove(`identity/oidc/${path}`);
+        await remove('sys/auth/oidc-users');
+      },
+    };
+  },
+};
+
+function ignoreRequestFailure(error: unknown): void {
+  if (!(error instanceof RequestFailure)) throw error;
+}
+
+function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
+  const { call, read, secrets } = world;
+  return async (random, id) => {
+    const { client_token: token, entity_id: sub } = requireOk(await logIn(random.pick(['ann', 'bob']))).auth;
+    const [code_verifier, nonce, scope] = [
+      `${id}`.padEnd(43, 'v'),
+      `nonce-${id}`,
+      random.pick(['openid', 'openid apps']),
+    ];
+    const pkce = { code_challenge: hash('sha256', code_verifier, 'base64url'), code_challenge_method: 'S256' };
+    const request = { ...pkce, client_id: 'web', redirect_uri, response_type: 'code', scope, nonce };
+    const send = (changes = {}) =>
+      call(random.pick(['read', 'write']), `${provider}/authorize`, { ...request, ...changes }, { token });
+    const exchange = (body: object) =>
+      call(
+        'write',
+        `${provider}/token`,
+        { client_id: 'web', client_secret, redirect_uri, code_verifier, ...body },
+        anonymous,
+      );
+    const listOutcomes = (interval: Interval) => assigned.listPossible(interval).map((ids) => ids.includes(sub));
+    // Any refused request may end the whole grant.
+    const issue = (kind: string, limits: CredentialLimits, pending: Promise<Response>) =>
+      CredentialModel.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
+    const redeem = async (model: CredentialModel, body: object, grant?: CredentialModel): Promise<void> => {
+      const [expect, wrong] = [
+        startSequence(world, 600),
+        random.pick([...wrongClients, ...(grant ? [] : wrongBindings)]),
+      ];
+      if (random.chance(0.25))
+        await expect(`oidc/${Object.keys(wrong).join()}`, false, exchange({ ...body, ...wrong }));
+      const pending = model.use(() => exchange(body), listOutcomes);
+      const refresh = await issue('refresh', { ttlSeconds: 1_800, uses: 1, parent: grant }, pending);
+      const access = await issue('access', { ttlSeconds: 900 }, pending);
+      const { id_token, access_token, refresh_token } = parse(refresh);
+      secrets.add(access_token).add(refresh_token);
+      const headerValues = (name: string) => (name === 'authorization' ? [`Bearer ${access_token}`] : []);
+      const readUser = () => call('read', `${provider}/userinfo`, {}, { ...anonymous, headerValues });
+      uses.push(async () => requireOk(await access.model.use(readUser, listOutcomes)));
+      uses.push(() => redeem(refresh.model, { grant_type: 'refresh_token', refresh_token }, grant ?? refresh.model));
+      const claims = {
+        sub,
+        aud: 'web',
+        ttl: 600,
+        nonce: grant ? undefined : nonce,
+        entity: scope === 'openid' ? undefined : sub,
+      };
+      checkJwt(world, id_token, await expect('jwks', true, read(`${provider}/.well-known/keys`)), claims);
+      if (random.chance(0.8)) return;
+      // RFC 6749, section 4.1.2, and RFC 9700, section 4.14.2.
+      await expect('oidc/replay', false, exchange(body));
+      await expect('oidc/access-after-replay', false, readUser());
+    };
+    await startSequence(world)('oidc/authorization', false, send(random.pick(wrongAuthorizations)));
+    const code = await issue('code', { ttlSeconds: 300, uses: 1 }, send());
+    if (!listOutcomes(code).includes(true)) world.fail('wrongly-allowed/oidc/unassigned');
+    const use = () => redeem(code.model, { grant_type: 'authorization_code', code: parse(code).code });
+    uses.push(use);
+    await Promise.all(Array.from({ length: random.pick([0, 1, 1, 2]) }, () => use().catch(ignoreRequestFailure)));
+  };
+}
