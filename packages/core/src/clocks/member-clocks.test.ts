@@ -64,6 +64,12 @@ describe('log time', () => {
     expect(Math.abs(Number(measureLogTimeOffset(nodes)) - 30_000)).toBeLessThanOrEqual(100);
   });
 
+  test('confirms no read with the time from before a step that all nodes accept at once, such as a suspend', () => {
+    const nodes = startCluster();
+    for (const id of [1, 2, 3]) nodes.aheadMs.set(NodeId(id), year);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)) - year)).toBeLessThanOrEqual(100);
+  });
+
   test('does not add the offset of a rewind to readings from before the correction of the clocks', () => {
     const nodes = startCluster({ 1: year, 2: year, 3: year });
     nodes.aheadMs.clear();

@@ -49,8 +49,8 @@ export class MemberClockTracker {
   #lastPollMs = Number.NEGATIVE_INFINITY;
   #term: Term | undefined;
   #timeOffsetMs: number | undefined;
-  /** The step that this node delayed when it last discarded the readings. */
-  #ownStepMs = 0;
+  /** This node's own reading when it last discarded the others. */
+  #own: Reading = { aheadMs: 0, stepMs: 0, readMs: 0 };
   #isKnown = false;
   #isSkewed = false;
   #wasSkewed = false;
@@ -143,8 +143,12 @@ export class MemberClockTracker {
     return this.#term === undefined ? 0 : Math.round(this.#wallMs() - this.nowMs());
   }
 
+  #readOwnClock(nowMs = this.#options.clock.nowMs()): Reading {
+    return { aheadMs: this.#wallMs() - nowMs, stepMs: this.#wallClock.delayedMs, readMs: nowMs };
+  }
+
   #listReadings(nowMs: number): readonly Reading[] {
-    const own = { aheadMs: this.#wallMs() - nowMs, stepMs: this.#wallClock.delayedMs, readMs: nowMs };
+    const own = this.#readOwnClock(nowMs);
     const readings = isVoter(this.#voters(), this.#options.id) ? [own] : [];
     for (const node of this.#otherVoters()) {
       const reading = this.#readings.get(node);
@@ -155,19 +159,20 @@ export class MemberClockTracker {
 
   /**
    * A reading from before a rewind may still have the error, to which the new offset would then be added. One from before
-   * this node's step does not show whether the other machines were paused too.
+   * this node's step does not show whether the other machines were paused too. One from before a suspend omits it.
    */
   #hasOutdatedReadings(): boolean {
     const { core, machine } = this.#options;
-    this.#wallClock.read();
-    const hasStepped = Math.abs(this.#wallClock.delayedMs - this.#ownStepMs) > clockStepMsMin;
+    const { aheadMs, stepMs } = this.#readOwnClock();
+    const hasStepped =
+      Math.max(Math.abs(aheadMs - this.#own.aheadMs), Math.abs(stepMs - this.#own.stepMs)) > clockStepMsMin;
     return hasStepped || this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
   }
 
   #begin(term: Term): void {
     this.#term = term;
     this.#timeOffsetMs = this.#options.machine.timeOffsetMs?.();
-    this.#ownStepMs = this.#wallClock.delayedMs;
+    this.#own = this.#readOwnClock();
     this.#isKnown = false;
     this.#wasSkewed = false;
     this.#readings.clear();
