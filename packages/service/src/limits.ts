@@ -38,6 +38,8 @@ export const authorLinksMax = 64;
 export const tokenTtlSeconds = 3_600;
 /** Maximum lifetime of a service's tokens, and so of their leases. */
 export const tokenMaxTtlSeconds: number = 24 * 3_600;
+/** Time for which a deleted service's SPIFFE ID logs in to no other role, and a service of its name counts as its successor. */
+export const nameReservationMs: number = 25 * 3_600_000;
 /** Lifetime of a service's X.509-SVIDs, if the mount's `key_lifetime` allows it. */
 export const svidTtlSeconds = 3_600;
 /** Lifetime of a service's JWT-SVIDs, if the mount's `key_lifetime` allows it. */

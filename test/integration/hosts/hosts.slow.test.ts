@@ -2,13 +2,14 @@ import { blocksPrefix } from '@lockstep/auth/token/containment/blocks';
 import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { openClient, requireApplied } from '@lockstep/client';
-import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { readHost } from '@lockstep/auth/identity/hosts/records';
 import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
+import { stabilizeTime } from '../../support/stable-time.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { findHost, HostMachine, invite, prepareForServices, requireToken } from './enrolled-host.fixture.ts';
@@ -184,7 +185,12 @@ describe('removal and containment', () => {
     const machine = await HostMachine.enroll(node, 'lost');
     const [runtime, token] = [observed.runtime(), await machine.logIn()];
     const { links = [] } = readHost(runtime.state(rootNamespaceMounts.identity), 'lost') ?? {};
-    const retirement = { principal: links.at(-1)?.principal ?? '', tenant: 'root', retiredMs: 1 };
+    const retirement = {
+      ...principalRetiredCodec.initial,
+      principal: links.at(-1)?.principal ?? '',
+      tenant: 'root',
+      retiredMs: 1,
+    };
     const fact = tokenFacts.encode({ type: 'principalRetired', ...retirement, expiresMs: Date.now() + 86_400_000 });
     const lost = {
       facts: [{ mount: clusterMounts.token, factVersion: newestFactVersion, fact }],
@@ -272,6 +278,7 @@ describe('over time', () => {
     const count = (): number => readContainmentCounter(store, 'retirements/*');
     expect(count()).toBeGreaterThan(0);
     node.advance(33 * 24 * 3_600_000);
+    await stabilizeTime(node, observed.runtime());
     await expect.poll(count).toBe(0);
     const blocked = await store.keys({ prefix: blocksPrefix, limit: 1_000 });
     expect(blocked.filter((key) => findRetirement(store, key.slice(blocksPrefix.length)))).toEqual([]);

@@ -10,7 +10,7 @@ async function startPreparedNode(): Promise<Client> {
   return new Client({ node });
 }
 
-test('a restore undoes a removal, keeps a containment, and revives no invitation', async () => {
+test('a restore keeps a removal and a containment, and revives no invitation', async () => {
   const root = await startPreparedNode();
   const { node } = root.options;
   const [removed, stolen] = [await HostMachine.enroll(node, 'removed'), await HostMachine.enroll(node, 'stolen')];
@@ -20,7 +20,7 @@ test('a restore undoes a removal, keeps a containment, and revives no invitation
   await root.ask('sys/hosts/groups/web/remove', { name: 'removed' });
   await root.contain('stolen');
   await root.ask('sys/storage/raft/snapshot', bytes);
-  expect((await removed.tryLogIn()).status).toBe(200);
+  expect((await removed.tryLogIn()).status).not.toBe(200);
   expect((await stolen.tryLogIn()).status).not.toBe(200);
   expect(await findHost(node, 'stolen')).toMatchObject({ state: 'contained' });
   expect((await node.call('POST', 'sys/wrapping/unwrap', { token })).status).not.toBe(200);

@@ -26,12 +26,23 @@ const hostFacts: readonly IdentityFact[] = [
   { type: 'hostRemoved', name: 'removed' },
 ];
 
-const retirement = { type: 'principalRetired', tenant: 'root', retiredMs: 1 } as const;
+const retirement = {
+  type: 'principalRetired',
+  tenant: 'root',
+  retiredMs: 1,
+  allowsLaterLinks: false,
+  containment: undefined,
+} as const;
 const retirementFacts: readonly TokenFact[] = [
   { ...retirement, principal: ':s:kept', expiresMs: 2 ** 46 },
-  { ...retirement, principal: ':s:expired', expiresMs: 2 },
-  { type: 'retirementsScanned', principals: [':s:kept', ':s:expired'] },
-  { type: 'retirementsExpired', keys: ['retirement-expiry/0000000000000002/:s:expired'] },
+  { ...retirement, principal: ':s:expired', expiresMs: 2 ** 46 },
+  { ...retirement, principal: ':l:service', expiresMs: 2 ** 46, allowsLaterLinks: true },
+  {
+    type: 'retirementsScanned',
+    keys: [':s:kept', ':l:service'].map((one) => `retirement-ending/0000000000000001/${one}`),
+  },
+  { type: 'retirementsExpired', keys: [`retirement-expiry/00${2 ** 46}/:s:expired`] },
+  { type: 'retirementsRestored', id: 'recorded' },
 ];
 
 /** Every fact about hosts and their removal. They are built directly, because a recording has no leader jobs. */

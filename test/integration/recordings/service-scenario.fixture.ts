@@ -25,13 +25,9 @@ const facts: readonly ServiceFact[] = [
   ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
     { type: 'serviceWritten', name, ...service },
     { type: 'hostGroupWritten', name, services: [name], derived, hasHosts: true },
-    { type: 'serviceTokensRevoked', name, loginMount: 'recorded' },
   ]),
   { type: 'serviceDeleted', name: 'gone' },
   { type: 'hostGroupDeleted', name: 'gone' },
-  // The second revocation has requested a second pass.
-  ...['token', '', ''].map((after): ServiceFact => ({ type: 'tokenScanAdvanced', loginMount: 'recorded', after })),
-  { type: 'revocationExpired', name: 'gone' },
 ];
 
 const ownerFacts: readonly ServiceFact[] = [

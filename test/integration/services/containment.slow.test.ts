@@ -395,7 +395,7 @@ test.for(['ann', 'bob'] as const)(
     await canRead(await logInAsThief(admin));
     await members[who].send('DELETE', path);
     node.advance(26 * 3_600_000);
-    // The revocation of the name has expired once its SPIFFE ID may log in to another role.
+    // The reservation of the name has expired once its SPIFFE ID may log in to another role.
     await admin.write('spiffe/role/probe', { template: `/service/${name}` });
     await admin.write('auth/spiffe/role/probe', { workload_id_patterns: ['*'] });
     const jwt = await admin.writeFor('data.token', 'spiffe/role/probe/mintjwt', { audience: 'lockstep' });

@@ -80,7 +80,8 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
     case 'principalRetired':
     case 'retirementsScanned':
     case 'retirementsExpired':
-      return applyRetirementFact(state, fact);
+    case 'retirementsRestored':
+      return applyRetirementFact(state, fact, at);
     default:
       return fact satisfies never;
   }

@@ -349,29 +349,40 @@ export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = wire
   itemIds: wire.repeatedText(2),
 });
 
-/** Blocks a principal that is no longer in use, and has its credentials revoked. Earlier handovers are spared. */
+/**
+ * Blocks a principal for a limited time, and has its credentials revoked. Earlier handovers are spared.
+ * Used both in the log and in the state.
+ */
 export interface PrincipalRetired {
-  /** A `Link.principal` that is never used again. */
+  /** A `Link.principal`, or the key of `containment`. */
   readonly principal: string;
   /** ID of the top-level namespace whose limit applies. */
   readonly tenant: string;
-  /** Log times of the retirement, and of the deletion of its block. */
+  /** Log time of the retirement. */
   readonly retiredMs: number;
+  /** Stable time before which the record is not deleted. Apply raises it to the minimum retention. */
   readonly expiresMs: number;
+  /** Whether links that are later than `retired_ms` are allowed, as for a service. */
+  readonly allowsLaterLinks: boolean;
+  /** A containment of a deleted namespace, without names. It starts again if a restore brings the namespace back. */
+  readonly containment: Containment | undefined;
 }
 export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = wire.message({
   principal: wire.text(1),
   tenant: wire.text(2),
   retiredMs: wire.uint(3),
   expiresMs: wire.uint(4),
+  allowsLaterLinks: wire.bool(5),
+  containment: wire.embed(6, containmentCodec),
 });
 
-/** Records that a scan found nothing to revoke for these retired principals. */
+/** Records that a scan has revoked the credentials of these retirements. */
 export interface RetirementsScanned {
-  readonly principals: readonly string[];
+  /** Keys of the index of unscanned retirements. */
+  readonly keys: readonly string[];
 }
 export const retirementsScannedCodec: wire.MessageCodec<RetirementsScanned> = wire.message({
-  principals: wire.repeatedText(1),
+  keys: wire.repeatedText(1),
 });
 
 /** Deletes the blocks of retired principals. */
@@ -397,6 +408,15 @@ export const tokenCountedCodec: wire.MessageCodec<TokenCounted> = wire.message({
   role: wire.text(3),
 });
 
+/** Records that the state has all retirements of a restore's log entry, so that they can expire. */
+export interface RetirementsRestored {
+  /** `CarriedContainments.id`. */
+  readonly id: string;
+}
+export const retirementsRestoredCodec: wire.MessageCodec<RetirementsRestored> = wire.message({
+  id: wire.text(1),
+});
+
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
@@ -416,7 +436,8 @@ export type TokenFact =
   | ({ readonly type: 'principalRetired' } & PrincipalRetired)
   | ({ readonly type: 'retirementsScanned' } & RetirementsScanned)
   | ({ readonly type: 'retirementsExpired' } & RetirementsExpired)
-  | ({ readonly type: 'tokenCounted' } & TokenCounted);
+  | ({ readonly type: 'tokenCounted' } & TokenCounted)
+  | ({ readonly type: 'retirementsRestored' } & RetirementsRestored);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -437,6 +458,7 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   retirementsScanned: [17, retirementsScannedCodec],
   retirementsExpired: [18, retirementsExpiredCodec],
   tokenCounted: [19, tokenCountedCodec],
+  retirementsRestored: [20, retirementsRestoredCodec],
 });
 
 export interface TokenRecord {
@@ -452,9 +474,9 @@ export const tokenRecordCodec: wire.MessageCodec<TokenRecord> = wire.message({
   isReleased: wire.bool(3),
 });
 
-/** The effect of one containment on one principal. Times are log times. */
+/** The effect of one containment or retirement on one principal. Times are log times. */
 export interface Block {
-  /** The containment's key. */
+  /** The containment's key, or `retired`. */
   readonly key: string;
   readonly blockedMs: number;
   readonly sparedUntilMs: number;
@@ -474,10 +496,15 @@ export const blocksCodec: wire.MessageCodec<Blocks> = wire.message({
   blocks: wire.repeatedEmbed(1, blockCodec),
 });
 
-/** The containments that a restore keeps. */
+/** The containments and retirements that a restore keeps. */
 export interface CarriedContainments {
   readonly containments: readonly Containment[];
+  readonly retirements: readonly PrincipalRetired[];
+  /** A random ID of the restore. */
+  readonly id: string;
 }
 export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = wire.message({
   containments: wire.repeatedEmbed(1, containmentCodec),
+  retirements: wire.repeatedEmbed(2, principalRetiredCodec),
+  id: wire.text(3),
 });

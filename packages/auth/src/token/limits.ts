@@ -35,3 +35,6 @@ export const rolesListedMax = 10_000;
  * Maximum accessors per list response. Larger lists fail with a pagination hint instead of being truncated silently.
  */
 export const listedAccessorsMax = 100_000;
+
+/** Minimum time for which a retirement is kept. It equals the default maximum TTL, and covers a month of snapshots. */
+export const retirementRetentionDays = 32;

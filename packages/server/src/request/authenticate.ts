@@ -39,7 +39,7 @@ import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Authorizer, StateReader, TokenVerifier } from './runtime-interfaces.ts';
 import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
-import { hasDisabledSubject, isRevokedWithService } from './service-tokens.ts';
+import { hasDisabledSubject } from './service-tokens.ts';
 import { openSessionCookie } from './session-cookie.ts';
 import { hasSuspendedServiceLink } from './service-links.ts';
 
@@ -137,7 +137,6 @@ export function findValidToken(
   const rollbackMs = runtime.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
     isAuthMethodDisabled(runtime, item) ||
-    isRevokedWithService(runtime, item) ||
     hasDisabledSubject(runtime, item) ||
     mayTokenUseCountBeRolledBack(item, rollbackMs) ||
     (item.namespace !== token.namespace && hasInvalidEntity(runtime, item));

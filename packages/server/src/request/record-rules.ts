@@ -35,11 +35,22 @@ type NamespacePurge = (runtime: RecordReader, id: NamespaceId, limit: number) =>
 /** Runs while the leader holds back all transactions, and returns fields of the restore's log entry, which is not encrypted. */
 export type RestoreCapture = () => Promise<Pick<Restore, 'containments'>>;
 
-/** Saves records, calls `restore` once, and writes the records back. With `needsShares`, the restore seals the cluster. */
+/** Saves records, calls `restore` once, and writes the records back. */
 export type Carryover = (
   restore: (capture?: RestoreCapture) => Promise<LogIndex>,
-  options: { readonly isForced: boolean; readonly needsShares: boolean },
+  context: RestoreContext,
 ) => Promise<LogIndex>;
+
+export interface RestoreContext {
+  readonly isForced: boolean;
+  /** True if the restore seals the cluster. */
+  readonly needsShares: boolean;
+  readonly isFromOtherCluster: boolean;
+  /** Log time since the snapshot was saved. */
+  readonly ageMs: number;
+  /** Adds a warning to the response. */
+  readonly warn: (message: string) => void;
+}
 
 /** Returns the ID that a built-in mount has in the root namespace. */
 export function getBuiltInMountId(mount: RecordRules['mount']): MountId {

@@ -52,7 +52,7 @@ import { UseRecorder } from './inventory/use-recorder.ts';
 import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
-import { withCarriedBlocks } from '@lockstep/auth/token/containment/blocks';
+import { withCarriedBlocks } from '@lockstep/auth/token/containment/carried-blocks';
 import type { RequestTime } from '@lockstep/contract/clock-step';
 import type { OffloadTask } from '../offload/run-offloaded-function.ts';
 import { JobFailureLog } from '../telemetry/job-failures.ts';

@@ -1,11 +1,14 @@
 // A service's credentials derive from whoever chose its place. See "Services" in docs/design/containment.md.
 import { isBlocked, listRefusingBlocks } from '@lockstep/auth/token/containment/blocks';
 import { readItem } from '@lockstep/auth/token/containment/records';
+import { findRetirement } from '@lockstep/auth/token/containment/retirements';
+import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ServiceDelivery } from '@lockstep/contract/service-reports';
+import { nameReservationMs } from '@lockstep/service/limits';
 import { getServiceIdPath, namePattern } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../apply/services/facts.generated.ts';
@@ -21,11 +24,37 @@ export const placeItemPrefix = 'place/';
 export const suspendedPlace = '-';
 export const getPlaceItemId = (id: NamespaceId, { name }: ServiceRecord): string => `${placeItemPrefix}${id}/${name}`;
 
+/** Returns the principal that a service's deletion or move retires. The name of every other login has a slash. */
+export const deriveServicePrincipal = (namespace: NamespaceId, name: string): string =>
+  derivePrincipal(namespace, 'login', name);
+
+export function findServiceRetirement(runtime: Reader, namespace: NamespaceId, name: string): Block | undefined {
+  return findRetirement(runtime.state(clusterMounts.token), deriveServicePrincipal(namespace, name));
+}
+
+/** Reports whether a service was deleted or moved within `nameReservationMs`. */
+export function isNameReserved(runtime: Reader, namespace: NamespaceId, name: string, logTimeMs: number): boolean {
+  const block = findServiceRetirement(runtime, namespace, name);
+  return block !== undefined && logTimeMs < block.blockedMs + nameReservationMs;
+}
+
 /**
- * Returns the links that a new credential of a service inherits. Within an owner record, each link of its place is wrapped
- * in a link to the service. Nothing blocks those, but {@link resolveServiceLinks} unwraps them.
+ * Returns the links that a new credential of a service inherits. The link to the service has the earliest time that its
+ * block allows. The current time could be later than a retirement that has not committed yet.
  */
 export function listServiceLinks(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
+  const { releasedMs = 0 } = findServiceRetirement(runtime, namespace, service.name) ?? {};
+  return [
+    ...listPlaceLinks(runtime, namespace, service),
+    createLink(deriveServicePrincipal(namespace, service.name), releasedMs),
+  ];
+}
+
+/**
+ * Returns the links of whoever chose a service's place. Within an owner record, each is wrapped
+ * in a link to the service. Nothing blocks those, but {@link resolveServiceLinks} unwraps them.
+ */
+function listPlaceLinks(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
   const { name, placeLinks } = service;
   if (placeLinks.length === 0 || !isApproved(runtime, namespace, service)) return placeLinks;
   return placeLinks.map(({ principal, timeMs }) => ({

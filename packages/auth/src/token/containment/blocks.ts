@@ -1,15 +1,15 @@
 import type { Link } from '@lockstep/contract/provenance.generated';
-import { emptyValue, memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { type Block, blocksCodec, type Containment, carriedContainmentsCodec } from '../facts.generated.ts';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { type Block, blocksCodec, type Containment } from '../facts.generated.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 
 /** Storage prefix of each principal's blocks. */
 export const blocksPrefix = 'blocked/';
-/** Storage key that the first containment writes. Until then, a request reads and depends on only this key. */
+/** Storage key that the first block writes. Until then, a request reads and depends on only this key. */
 export const hasBlocksKey = 'has-blocks';
 
-/** Reports whether a containment refuses a credential. `state` is the token store's. */
+/** Reports whether a containment or retirement refuses a credential. `state` is the token store's. */
 export function isBlocked(state: PointState, getLinks: () => readonly Link[]): boolean {
   if (state.get(hasBlocksKey) === undefined) return false;
   return getLinks().some((link) => readBlocks(state, link.principal).some((block) => refusesLink(block, link)));
@@ -41,36 +41,4 @@ export function readBlocks(state: PointState, principal: string): readonly Block
 
 export function toBlock({ key, blockedMs, sparedUntilMs, release }: Containment): Block {
   return { key, blockedMs, sparedUntilMs, releasedMs: release?.logTimeMs ?? 0 };
-}
-
-/** Decodes `Restore.containments`. */
-export const decodeCarriedContainments: (carried: Uint8Array) => readonly Containment[] = memoizeParser(
-  (carried) => carriedContainmentsCodec.decode(carried).containments,
-);
-
-const indexCarriedBlocks = memoizeParser((carried) =>
-  Map.groupBy(
-    decodeCarriedContainments(carried).flatMap((one) =>
-      one.principals.map((principal) => ({ ...toBlock(one), principal })),
-    ),
-    ({ principal }) => blocksPrefix + principal,
-  ),
-);
-
-/**
- * Returns a view of the token store that includes the blocks from a restore's log entry. The blocks therefore apply
- * from the first request after the restore, before the leader has written them to the state.
- */
-export function withCarriedBlocks(state: ReadableState, carried: Uint8Array): ReadableState {
-  const get: ReadableState['get'] = (key) => {
-    if (key === hasBlocksKey) return emptyValue;
-    const added = key.startsWith(blocksPrefix) ? indexCarriedBlocks(carried).get(key) : undefined;
-    if (added === undefined) return state.get(key);
-    const stored = readBlocks(state, key.slice(blocksPrefix.length));
-    const missing = added.filter(
-      (one) => !stored.some((block) => block.key === one.key && block.blockedMs >= one.blockedMs),
-    );
-    return missing.length === 0 ? state.get(key) : blocksCodec.encode({ blocks: [...stored, ...missing] });
-  };
-  return { ...state, get };
 }

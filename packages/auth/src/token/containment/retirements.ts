@@ -1,29 +1,38 @@
-// A retirement blocks a principal that is no longer in use, such as the secret ID of a removed host. Unlike a containment,
-// it has no status, and its block expires. See docs/design/containment.md.
+// A retirement blocks the credentials of a removed host, or of a deleted or moved service. Unlike a containment, it has no
+// status, and its block expires. See docs/design/containment.md.
+import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
-import type { Block, PrincipalRetired, TokenFact } from '../facts.generated.ts';
+import { type Block, type PrincipalRetired, principalRetiredCodec, type TokenFact } from '../facts.generated.ts';
+import { retirementRetentionDays } from '../limits.ts';
 import { addToCounter, setBlocks } from './apply.ts';
 import { hasBlocksKey, readBlocks } from './blocks.ts';
 
 export type RetirementFact = Extract<TokenFact, { readonly type: 'principalRetired' | `retirements${string}` }>;
+type PointState = Pick<ReadableState, 'get'>;
 
-/** Storage prefix of the retired principals that may still have credentials. */
+/** Storage prefix of the retirements that may still have credentials. A key ends in `<retiredMs>/<principal>`. */
 export const retiringPrefix = 'retirement-ending/';
-/** Storage prefix of the expiry index. A key ends in `<log time>/<principal>`, and its value is the tenant. */
+/** Storage prefix of the expiry index. A key ends in `<expiresMs>/<principal>`. */
 export const retirementExpiryPrefix = 'retirement-expiry/';
+/** Storage key of the last `RetirementsRestored.id`. */
+export const retirementsRestoredKey = 'retirements-restored';
 
+const recordPrefix = 'retirement/';
 const blockKey = 'retired';
-const timeDigits = 16;
 
-export function applyRetirementFact(state: WritableState, fact: RetirementFact): undefined {
+export function applyRetirementFact(state: WritableState, fact: RetirementFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'principalRetired':
-      return retire(state, fact);
+      return retire(state, fact, at);
     case 'retirementsScanned':
-      for (const principal of fact.principals) state.delete(retiringPrefix + principal);
+      for (const key of fact.keys) state.delete(key);
       return undefined;
     case 'retirementsExpired':
-      for (const key of fact.keys) expire(state, key);
+      // A later retirement of the same principal has replaced the key.
+      for (const key of fact.keys) if (state.get(key) !== undefined) remove(state, parseRetirementKey(key).principal);
+      return undefined;
+    case 'retirementsRestored':
+      state.put(retirementsRestoredKey, Buffer.from(fact.id));
       return undefined;
     default:
       return fact satisfies never;
@@ -32,31 +41,69 @@ export function applyRetirementFact(state: WritableState, fact: RetirementFact):
 
 export const isRetirement = ({ key }: Block): boolean => key === blockKey;
 
-export function findRetirement(state: Pick<ReadableState, 'get'>, principal: string): Block | undefined {
-  return readBlocks(state, principal).find(isRetirement);
+/** Returns the block of a principal's latest retirement, including one that only a restore's log entry has. */
+export function findRetirement(state: PointState, principal: string): Block | undefined {
+  return readBlocks(state, principal).findLast(isRetirement);
 }
 
-export function parseRetirementExpiryKey(key: string): { readonly expiresMs: number; readonly principal: string } {
-  const entry = key.slice(retirementExpiryPrefix.length);
-  return { expiresMs: Number(entry.slice(0, timeDigits)), principal: entry.slice(timeDigits + 1) };
+export function readRetirement(state: PointState, principal: string): PrincipalRetired | undefined {
+  const stored = state.get(recordPrefix + principal);
+  return stored && principalRetiredCodec.decode(stored);
 }
 
-function retire(state: WritableState, { principal, tenant, retiredMs, expiresMs }: PrincipalRetired): undefined {
-  if (findRetirement(state, principal) !== undefined) return;
-  if (state.get(hasBlocksKey) === undefined) state.put(hasBlocksKey, emptyValue);
-  const block = { key: blockKey, blockedMs: retiredMs, sparedUntilMs: retiredMs, releasedMs: 0 };
-  setBlocks(state, { key: blockKey, principals: [principal] }, [block]);
-  state.put(retiringPrefix + principal, emptyValue);
-  const time = String(expiresMs).padStart(timeDigits, '0');
-  state.put(`${retirementExpiryPrefix}${time}/${principal}`, Buffer.from(tenant));
+/** Reports whether a retirement refuses more than the stored one. Repeating any other changes nothing. */
+export function isNewRetirement(state: PointState, retirement: PrincipalRetired): boolean {
+  const stored = readRetirement(state, retirement.principal);
+  if (stored === undefined || retirement.containment !== undefined) return true;
+  return retirement.allowsLaterLinks && retirement.retiredMs > stored.retiredMs;
+}
+
+/** Reports whether a retired principal may still have stored credentials. */
+export function isRetiring(state: PointState, principal: string): boolean {
+  const { retiredMs = 0 } = readRetirement(state, principal) ?? {};
+  return state.get(formatKey(retiringPrefix, retiredMs, principal)) !== undefined;
+}
+
+export function toRetirementBlock({ retiredMs, allowsLaterLinks }: PrincipalRetired): Block {
+  return {
+    key: blockKey,
+    blockedMs: retiredMs,
+    sparedUntilMs: retiredMs,
+    releasedMs: allowsLaterLinks ? retiredMs + 1 : 0,
+  };
+}
+
+/** Parses a key below {@link retiringPrefix} or {@link retirementExpiryPrefix}. */
+export function parseRetirementKey(key: string): { readonly timeMs: number; readonly principal: string } {
+  const [, time, ...principal] = key.split('/');
+  return { timeMs: Number(time), principal: principal.join('/') };
+}
+
+const formatKey = (prefix: string, timeMs: number, principal: string): string =>
+  `${prefix}${String(timeMs).padStart(16, '0')}/${principal}`;
+
+/** The retention starts again when a restore or failback repeats the fact, because a snapshot from just before may lack it. */
+function retire(state: WritableState, fact: PrincipalRetired, { timeMs }: FactApplyContext): undefined {
+  if (!isNewRetirement(state, fact)) return;
+  const { principal, tenant, retiredMs } = fact;
+  const earlierMs = readRetirement(state, principal)?.expiresMs ?? 0;
+  const expiresMs = Math.max(fact.expiresMs, earlierMs, timeMs + retirementRetentionDays * 86_400_000);
+  remove(state, principal);
+  state.put(recordPrefix + principal, principalRetiredCodec.encode({ ...fact, expiresMs }));
+  state.put(formatKey(retirementExpiryPrefix, expiresMs, principal), emptyValue);
   for (const owner of [tenant, '*']) addToCounter(state, `retirements/${owner}`, 1);
+  if (fact.containment !== undefined) return;
+  if (state.get(hasBlocksKey) === undefined) state.put(hasBlocksKey, emptyValue);
+  setBlocks(state, { key: blockKey, principals: [principal] }, [toRetirementBlock(fact)]);
+  state.put(formatKey(retiringPrefix, retiredMs, principal), emptyValue);
 }
 
-function expire(state: WritableState, key: string): void {
-  const tenant = state.get(key);
-  if (tenant === undefined) return;
-  const { principal } = parseRetirementExpiryKey(key);
+function remove(state: WritableState, principal: string): void {
+  const stored = readRetirement(state, principal);
+  if (stored === undefined) return;
   setBlocks(state, { key: blockKey, principals: [principal] }, []);
-  state.delete(key);
-  for (const owner of [Buffer.from(tenant).toString(), '*']) addToCounter(state, `retirements/${owner}`, -1);
+  state.delete(recordPrefix + principal);
+  state.delete(formatKey(retiringPrefix, stored.retiredMs, principal));
+  state.delete(formatKey(retirementExpiryPrefix, stored.expiresMs, principal));
+  for (const owner of [stored.tenant, '*']) addToCounter(state, `retirements/${owner}`, -1);
 }

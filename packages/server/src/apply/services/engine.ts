@@ -1,5 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import { defineEngine, type Engine, type FactApplyContext } from '@lockstep/contract/engine';
+import { defineEngine, type Engine } from '@lockstep/contract/engine';
 import type { WritableState } from '@lockstep/contract/state';
 import {
   hostGroupCodec,
@@ -7,8 +7,6 @@ import {
   type ServiceFact,
   serviceFacts,
   serviceRecordCodec,
-  tokenRevocationCodec,
-  tokenScanCodec,
 } from './facts.generated.ts';
 import {
   findOwnerRecordByGroup,
@@ -16,16 +14,10 @@ import {
   ownerByGroupPrefix,
   ownerPrefix,
   readOwnerRecord,
-  readTokenScan,
   retainedEditsPrefix,
-  revocationPrefix,
-  scanPrefix,
   serviceCountKey,
   servicePrefix,
 } from './records.ts';
-
-/** How long a revocation is kept. It exceeds the lifetime of a service's token, which a scan misses if it is a batch token. */
-const revocationLifetimeMs = 25 * 3_600_000;
 
 /** Applies the facts of a service mount. `features/services` has the routes. */
 export const serviceEngine: Engine = defineEngine<ServiceFact>({
@@ -33,13 +25,13 @@ export const serviceEngine: Engine = defineEngine<ServiceFact>({
   description: 'services and host groups',
   facts: serviceFacts,
   routes: [],
-  apply: (state, fact, at) => {
-    applyServiceFact(state, fact, at);
+  apply: (state, fact) => {
+    applyServiceFact(state, fact);
     return undefined;
   },
 });
 
-function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: FactApplyContext): void {
+function applyServiceFact(state: WritableState, fact: ServiceFact): void {
   switch (fact.type) {
     case 'serviceWritten':
       return setService(state, fact.name, serviceRecordCodec.encode(fact));
@@ -59,33 +51,9 @@ function applyServiceFact(state: WritableState, fact: ServiceFact, { timeMs }: F
       return fact.editsJson === ''
         ? state.delete(retainedEditsPrefix + fact.key)
         : state.put(retainedEditsPrefix + fact.key, Buffer.from(fact.editsJson));
-    case 'serviceTokensRevoked': {
-      state.put(revocationPrefix + fact.name, tokenRevocationCodec.encode({ revokedMs: timeMs }));
-      state.wake(revocationPrefix + fact.name, timeMs + revocationLifetimeMs);
-      const scan = readTokenScan(state, fact.loginMount);
-      state.put(
-        scanPrefix + fact.loginMount,
-        tokenScanCodec.encode({ after: scan?.after ?? '', repeats: scan !== undefined }),
-      );
-      return state.wake(scanPrefix + fact.loginMount, timeMs);
-    }
-    case 'tokenScanAdvanced': {
-      const key = scanPrefix + fact.loginMount;
-      const { repeats = false } = readTokenScan(state, fact.loginMount) ?? {};
-      if (fact.after === '' && !repeats) return remove(state, key);
-      state.put(key, tokenScanCodec.encode({ after: fact.after, repeats: repeats && fact.after !== '' }));
-      return state.wake(key, timeMs);
-    }
-    case 'revocationExpired':
-      return remove(state, revocationPrefix + fact.name);
     default:
       return fact satisfies never;
   }
-}
-
-function remove(state: WritableState, key: string): void {
-  state.delete(key);
-  state.wake(key, undefined);
 }
 
 function deleteOwner(state: WritableState, name: string): void {

@@ -95,35 +95,6 @@ export const hostGroupDeletedCodec: wire.MessageCodec<HostGroupDeleted> = wire.m
   name: wire.text(1),
 });
 
-/** Invalidates the tokens of a service that were issued up to the time of the log entry, and starts a scan for them. */
-export interface ServiceTokensRevoked {
-  readonly name: string;
-  /** ID of the auth mount that issued them. */
-  readonly loginMount: string;
-}
-export const serviceTokensRevokedCodec: wire.MessageCodec<ServiceTokensRevoked> = wire.message({
-  name: wire.text(1),
-  loginMount: wire.text(2),
-});
-
-export interface TokenScanAdvanced {
-  readonly loginMount: string;
-  /** The last token ID that was examined. Empty if the pass is complete. */
-  readonly after: string;
-}
-export const tokenScanAdvancedCodec: wire.MessageCodec<TokenScanAdvanced> = wire.message({
-  loginMount: wire.text(1),
-  after: wire.text(2),
-});
-
-/** Removes a TokenRevocation whose tokens have all expired. */
-export interface RevocationExpired {
-  readonly name: string;
-}
-export const revocationExpiredCodec: wire.MessageCodec<RevocationExpired> = wire.message({
-  name: wire.text(1),
-});
-
 /** Limits the services of an identity group. Used both in the log and in the state. */
 export interface OwnerRecord {
   /** The group's name when the record was written, in lower case. */
@@ -163,9 +134,6 @@ export type ServiceFact =
   | ({ readonly type: 'serviceDeleted' } & ServiceDeleted)
   | ({ readonly type: 'hostGroupWritten' } & HostGroup)
   | ({ readonly type: 'hostGroupDeleted' } & HostGroupDeleted)
-  | ({ readonly type: 'serviceTokensRevoked' } & ServiceTokensRevoked)
-  | ({ readonly type: 'tokenScanAdvanced' } & TokenScanAdvanced)
-  | ({ readonly type: 'revocationExpired' } & RevocationExpired)
   | ({ readonly type: 'ownerWritten' } & OwnerRecord)
   | ({ readonly type: 'ownerDeleted' } & OwnerDeleted)
   | ({ readonly type: 'editsRetained' } & RetainedEdits);
@@ -174,30 +142,7 @@ export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   serviceDeleted: [2, serviceDeletedCodec],
   hostGroupWritten: [3, hostGroupCodec],
   hostGroupDeleted: [4, hostGroupDeletedCodec],
-  serviceTokensRevoked: [5, serviceTokensRevokedCodec],
-  tokenScanAdvanced: [6, tokenScanAdvancedCodec],
-  revocationExpired: [7, revocationExpiredCodec],
   ownerWritten: [8, ownerRecordCodec],
   ownerDeleted: [9, ownerDeletedCodec],
   editsRetained: [10, retainedEditsCodec],
-});
-
-/** The state that ServiceTokensRevoked leaves for a service. */
-export interface TokenRevocation {
-  readonly revokedMs: number;
-}
-export const tokenRevocationCodec: wire.MessageCodec<TokenRevocation> = wire.message({
-  revokedMs: wire.uint(1),
-});
-
-/** The state of the scan of one auth mount's tokens. */
-export interface TokenScan {
-  /** The last token ID that was examined, or empty. */
-  readonly after: string;
-  /** Whether another revocation has arrived since the pass began. */
-  readonly repeats: boolean;
-}
-export const tokenScanCodec: wire.MessageCodec<TokenScan> = wire.message({
-  after: wire.text(1),
-  repeats: wire.bool(2),
 });

@@ -1,5 +1,4 @@
 // The keys and records of a namespace's service mount.
-import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type HostGroup,
@@ -8,9 +7,6 @@ import {
   ownerRecordCodec,
   type ServiceRecord,
   serviceRecordCodec,
-  type TokenScan,
-  tokenRevocationCodec,
-  tokenScanCodec,
 } from './facts.generated.ts';
 
 type Reader = Pick<ReadableState, 'get'>;
@@ -23,15 +19,10 @@ export const ownerPrefix = 'owner/';
 export const ownerByGroupPrefix = 'owner-by-group/';
 /** Prefix of the edits of deleted derived objects, in JSON. */
 export const retainedEditsPrefix = 'edits/';
-/** Prefix of the revocations, by service. Each key also names the timer that removes it. */
-export const revocationPrefix = 'revoked/';
-/** Prefix of the token scans, by auth mount. Each key also names the timer that continues it. */
-export const scanPrefix = 'scan/';
 
 const decodeService = memoizeParser(serviceRecordCodec.decode);
 const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
 const decodeOwner = memoizeParser(ownerRecordCodec.decode);
-const decodeRevocation = memoizeParser(tokenRevocationCodec.decode);
 
 export function readServiceRecord(state: Reader, name: string): ServiceRecord | undefined {
   const stored = state.get(servicePrefix + name);
@@ -51,14 +42,4 @@ export function readOwnerRecord(state: Reader, name: string): OwnerRecord | unde
 export function findOwnerRecordByGroup(state: Reader, groupId: string): OwnerRecord | undefined {
   const name = state.get(ownerByGroupPrefix + groupId);
   return name === undefined ? undefined : readOwnerRecord(state, Buffer.from(name).toString());
-}
-
-export function readTokenScan(state: Reader, loginMount: string): TokenScan | undefined {
-  const stored = state.get(scanPrefix + loginMount);
-  return stored === undefined ? undefined : tokenScanCodec.decode(stored);
-}
-
-/** Returns the cluster time up to which a service's tokens are revoked, if a token that old may still exist. */
-export function readRevokedMs(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): number | undefined {
-  return readTimedRecord(state, revocationPrefix + name, decodeRevocation, ['revokedMs'])?.revokedMs;
 }

@@ -1,39 +1,49 @@
-// Keeps containments across a restore. The restore's log entry has their blocks, which `withCarriedBlocks` enforces at
-// once. The leader then writes them to the state, which restarts their scans.
-import { decodeCarriedContainments } from '@lockstep/auth/token/containment/blocks';
+// Keeps containments and retirements across a restore. The restore's log entry has their blocks, which `withCarriedBlocks`
+// enforces at once. The leader then writes them to the state, which restarts their scans.
+import { randomBytes } from 'node:crypto';
+import { decodeCarried, listCarriedContainments } from '@lockstep/auth/token/containment/carried-blocks';
 import { readContainment, readItem } from '@lockstep/auth/token/containment/records';
 import {
   type Containment,
   type ContainmentItem,
   carriedContainmentsCodec,
-  containmentCodec,
+  type PrincipalRetired,
 } from '@lockstep/auth/token/facts.generated';
+import { retirementRetentionDays } from '@lockstep/auth/token/limits';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { recordInBatches } from '../../request/batches.ts';
-import type { Runtime } from '../../request/runtime.ts';
 import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
 import { getTenantId } from '../../request/scope.ts';
+import { type CarryoverRuntime, listRetirements, selectCarried, writeRetirementsBack } from './carried-retirements.ts';
 import { isItemOpen } from './items.ts';
-import { itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
+import { carriedRetirementBytesMax, itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
+import { omitNames } from './retire.ts';
 import { evidenceItemId } from './status.ts';
 import { countRoom, findContainmentScope, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
-import type { Carryover } from '../../request/record-rules.ts';
+import type { Carryover, RestoreContext } from '../../request/record-rules.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 
-export type CarryoverRuntime = LogWriter & Pick<Runtime, 'carriedContainments'>;
+interface SavedBlocks {
+  readonly containments: readonly Containment[];
+  /** The retirements that do not fit in the log entry. */
+  readonly overflow: readonly PrincipalRetired[];
+  /** `Restore.containments`. */
+  readonly carried: Uint8Array | undefined;
+}
 
 export function carryContainments(runtime: CarryoverRuntime): Carryover {
-  return async (restore, { needsShares }) => {
+  return async (restore, context) => {
     const items = await saveItems(runtime);
-    let saved: readonly Containment[] = [];
+    let saved: SavedBlocks = { containments: [], overflow: [], carried: undefined };
     const index = await restore(async () => {
-      const { containments, carried } = await saveContainments(runtime);
-      saved = containments;
-      return { containments: carried };
+      saved = await saveBlocks(runtime);
+      return { containments: saved.carried };
     });
-    if (needsShares || saved.length === 0) return index;
+    for (const warning of [describeUnknownBlocks(context), await writeOverflowBack(runtime, saved, context)])
+      if (warning !== undefined) context.warn(warning);
+    if (context.needsShares || saved.containments.length === 0) return index;
     // If this fails, the leader's scanner writes the containments back without their names and items.
-    await writeContainmentsBack(runtime, saved)
+    await writeContainmentsBack(runtime, saved.containments)
       .then(() => writeItemsBack(runtime, items))
       .catch((error: unknown) => {
         if (!(error instanceof LockstepError)) throw error;
@@ -42,24 +52,50 @@ export function carryContainments(runtime: CarryoverRuntime): Carryover {
   };
 }
 
-/** Returns all containments, and their blocks as `Restore.containments`. That is not encrypted, so it has no names. */
-async function saveContainments(
-  runtime: CarryoverRuntime,
-): Promise<{ readonly containments: readonly Containment[]; readonly carried: Uint8Array | undefined }> {
-  const containments = [...(await listUnwrittenContainments(runtime))];
+async function saveBlocks(runtime: CarryoverRuntime): Promise<SavedBlocks> {
+  const earlier = runtime.carriedContainments && decodeCarried(runtime.carriedContainments);
+  const containments = [...(await filterYielding(earlier?.containments ?? [], (one) => isMissing(runtime, one)))];
   for await (const containment of scanContainments(runtime)) containments.push(containment);
-  const blocks = containments.map(({ key, principals, blockedMs, sparedUntilMs, kind }) => ({
-    ...containmentCodec.initial,
-    key,
-    principals,
-    blockedMs,
-    sparedUntilMs,
-    kind,
-  }));
+  const all = await listRetirements(runtime);
+  const retirements = await selectCarried(all, carriedRetirementBytesMax);
+  const selected = new Set(retirements);
+  const blocks = { containments: containments.map(omitNames), retirements, id: randomBytes(16).toString('hex') };
   return {
     containments,
-    carried: blocks.length === 0 ? undefined : carriedContainmentsCodec.encode({ containments: blocks }),
+    overflow: await filterYielding(all, (one) => !selected.has(one)),
+    carried: containments.length + retirements.length === 0 ? undefined : carriedContainmentsCodec.encode(blocks),
   };
+}
+
+/** Says what returns because this cluster has no record of its revocation. */
+function describeUnknownBlocks({ isFromOtherCluster, ageMs }: RestoreContext): string | undefined {
+  if (isFromOtherCluster)
+    return 'the snapshot is from another cluster: the principals that it contained, the hosts that it removed and the services that it deleted or moved after the snapshot are back, with their credentials; repeat those commands';
+  if (ageMs <= retirementRetentionDays * 86_400_000) return undefined;
+  return `the snapshot's hosts that were removed more than ${retirementRetentionDays} days ago may log in again, as may the contained principals of namespaces that were deleted then; check lockstep host list, and repeat those commands`;
+}
+
+/** Records the retirements that the log entry lacks. Returns a warning unless the snapshot has them all. */
+async function writeOverflowBack(
+  runtime: LogWriter,
+  { overflow }: SavedBlocks,
+  { needsShares }: RestoreContext,
+): Promise<string | undefined> {
+  if (overflow.length === 0) return undefined;
+  const loss = `the restore could not keep the oldest ${overflow.length} revocations of hosts and services; check lockstep host list, and repeat those that followed the snapshot`;
+  if (needsShares) return loss;
+  try {
+    const missing = await writeRetirementsBack(runtime, overflow);
+    await writeContainmentsBack(
+      runtime,
+      missing.flatMap(({ containment }) => containment ?? []),
+    );
+    if (missing.length === 0) return undefined;
+    return `the oldest ${missing.length} revocations of hosts and services did not apply during the restore, and apply again now; check the audit log for that period`;
+  } catch (error) {
+    if (error instanceof LockstepError) return loss;
+    throw error;
+  }
 }
 
 /** Returns the containments of the last restore that the state lacks. */
@@ -67,7 +103,7 @@ export async function listUnwrittenContainments(runtime: CarryoverRuntime): Prom
   const carried = runtime.carriedContainments;
   return carried === undefined
     ? []
-    : await filterYielding(decodeCarriedContainments(carried), (one) => isMissing(runtime, one));
+    : await filterYielding(listCarriedContainments(decodeCarried(carried)), (one) => isMissing(runtime, one));
 }
 
 /**

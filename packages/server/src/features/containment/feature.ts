@@ -4,13 +4,14 @@ import type { Feature } from '../feature.ts';
 import { RetirementScanner } from './retirement-scanner.ts';
 import { carryContainments, isMissing } from './carryover.ts';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { containmentPrefix, itemsPrefix } from '@lockstep/auth/token/containment/records';
+import { containmentPrefix, itemsPrefix, readContainment } from '@lockstep/auth/token/containment/records';
 import { containmentRoutes } from './routes.ts';
 import { expirySweepIntervalMs } from '../../limits.ts';
-import { findContainmentScope, toFactRecord } from './store.ts';
-import { findRetirement } from '@lockstep/auth/token/containment/retirements';
+import { countRoom, findContainmentScope, toFactRecord } from './store.ts';
+import { isNewRetirement } from '@lockstep/auth/token/containment/retirements';
 import { inventoryFeature } from '../inventory/feature.ts';
 import { registerContainmentGauge } from './gauge.ts';
+import { toRetirement } from './retire.ts';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { RecordReader } from '../../request/record-rules.ts';
@@ -20,10 +21,9 @@ export const containmentFeature: Feature = {
     {
       mount: 'token',
       afterRestore: ({ runtime }) => carryContainments(runtime),
-      afterPromotion: selectContainment,
+      afterPromotion: selectBlock,
       afterNamespaceDeletion: buildContainmentPurgeFacts,
     },
-    { mount: 'token', afterRestore: 'reverted', afterPromotion: selectRetirement, afterNamespaceDeletion: 'kept' },
   ],
   routes: ({ runtime, use }) => [
     { mount: 'token', engine: containmentRoutes(runtime, use(inventoryFeature).flushMembers), isNamespaced: true },
@@ -41,19 +41,15 @@ export const containmentFeature: Feature = {
   gauges: ({ metrics, runtime, canReadState }) => registerContainmentGauge(metrics.registry, runtime, canReadState),
 };
 
-function selectContainment(runtime: Pick<RecordReader, 'state'>, lost: FactRecord): Uint8Array | undefined {
+function selectBlock(runtime: Pick<RecordReader, 'state'>, lost: FactRecord): Uint8Array | undefined {
   const fact = tokenFacts.decode(lost.fact);
+  if (fact.type === 'principalRetired')
+    return fact.containment === undefined && isNewRetirement(runtime.state(lost.mount), fact) ? lost.fact : undefined;
   if (fact.type !== 'containmentStarted') return undefined;
   return isMissing(runtime, fact) && findContainmentScope(runtime, fact) !== undefined ? lost.fact : undefined;
 }
 
-function selectRetirement(runtime: Pick<RecordReader, 'state'>, lost: FactRecord): Uint8Array | undefined {
-  const fact = tokenFacts.decode(lost.fact);
-  if (fact.type !== 'principalRetired') return undefined;
-  return findRetirement(runtime.state(lost.mount), fact.principal) ? undefined : lost.fact;
-}
-
-/** Builds the next fact that removes the namespace's containments from the token store. */
+/** Builds the next facts that replace the namespace's containments with retirements. */
 async function buildContainmentPurgeFacts(
   runtime: RecordReader,
   namespace: NamespaceId,
@@ -65,5 +61,8 @@ async function buildContainmentPurgeFacts(
   const key = first.slice(containmentPrefix.length);
   const items = await runtime.state(mount).keys({ prefix: itemsPrefix(key), limit });
   const itemIds = items.map((item) => item.slice(itemsPrefix(key).length));
-  return [toFactRecord(runtime, { type: 'containmentPurged', key, itemIds })];
+  const purge = toFactRecord(runtime, { type: 'containmentPurged', key, itemIds });
+  const purged = itemIds.length === 0 ? readContainment(runtime.state(mount), key) : undefined;
+  if (purged === undefined || countRoom(runtime, 'retirements', purged.tenant) === 0) return [purge];
+  return [purge, toFactRecord(runtime, { ...toRetirement(purged), type: 'principalRetired' })];
 }

@@ -1,6 +1,6 @@
 /**
  * Maximum blocks, items and retirements of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
- * namespace. A restore's log entry must hold all blocks, and items are outside the storage quotas. A retirement lasts
+ * namespace. A restore's log entry must hold the blocks of all containments, and items are outside the storage quotas. A retirement lasts
  * 32 days, so a cluster can replace 15,000 hosts a day.
  */
 export const containmentLimits = {
@@ -8,6 +8,8 @@ export const containmentLimits = {
   items: { cluster: 1_000_000, tenant: 50_000 },
   retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
+/** Room for about 25,000 retirements in a restore's log entry. With the containments, they must fit in a snapshot's header. */
+export const carriedRetirementBytesMax: number = 1.25 * 1024 * 1024;
 /** Maximum retired principals that one scan serves. */
 export const retirementsPerScanMax = 10_000;
 /** Maximum items that one scan lists for a containment. Each status request reads all of them. */

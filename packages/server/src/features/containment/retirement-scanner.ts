@@ -1,17 +1,21 @@
 import { refusesLink } from '@lockstep/auth/token/containment/blocks';
 import {
   findRetirement,
-  parseRetirementExpiryKey,
+  isRetiring,
+  parseRetirementKey,
   retirementExpiryPrefix,
   retiringPrefix,
 } from '@lockstep/auth/token/containment/retirements';
 import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { parsePrincipal } from '@lockstep/contract/provenance';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { recordInBatches } from '../../request/batches.ts';
 import type { Credential } from '../inventory/credentials.ts';
+import { writeCarriedRetirements } from './carried-retirements.ts';
 import { recordsPerBatchMax, rescanPauseFactor, retirementsPerScanMax } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
@@ -33,14 +37,16 @@ export class RetirementScanner {
     const runtime = this.#runtime;
     const startMs = performance.now();
     if (startMs < this.#pausedUntilMs) return;
+    await writeCarriedRetirements(runtime);
     const store = getStore(runtime);
     const [pending, oldest] = [
       await store.keys({ prefix: retiringPrefix, limit: retirementsPerScanMax }),
       await store.keys({ prefix: retirementExpiryPrefix, limit: recordsPerBatchMax }),
     ];
     const isExpired = (nowMs: number) => (key: string) => {
-      const { expiresMs, principal } = parseRetirementExpiryKey(key);
-      return expiresMs <= nowMs + runtime.time.offsetMs && store.get(retiringPrefix + principal) === undefined;
+      const { timeMs, principal } = parseRetirementKey(key);
+      const stableMs = nowMs - sumTimeGaps(listTimeGaps(runtime.state(internalMountId), nowMs));
+      return timeMs <= stableMs && !isRetiring(store, principal);
     };
     if (pending.length === 0 && !oldest.some(isExpired(runtime.estimateNowMs(0)))) return;
     const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
@@ -56,28 +62,30 @@ export class RetirementScanner {
 
   async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[]): Promise<void> {
     const runtime = this.#runtime;
-    const principals = keys.map((key) => key.slice(retiringPrefix.length));
-    const retiring = new Set(principals);
+    const retiring = new Set(keys.map((key) => parseRetirementKey(key).principal));
     const findBlock = (principal: string): Block | undefined =>
       retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
       isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
     const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, match });
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
-    const finished = isComplete ? principals.filter((principal) => !failed.has(principal)) : [];
+    const finished = isComplete ? keys.filter((key) => !failed.has(parseRetirementKey(key).principal)) : [];
     await recordInBatches(runtime, finished, {
       countMax: recordsPerBatchMax,
-      build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', principals: part })] }),
+      build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', keys: part })] }),
     });
   }
 }
 
-/** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not its own certificates. */
+/** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not a host's own certificates. */
 function isRetired({ kind, links }: Credential, findBlock: (principal: string) => Block | undefined): boolean {
   const requester = links.findLast(({ principal }) => parsePrincipal(principal, 'token') !== undefined);
   return links.some((link) => {
     const block = findBlock(link.principal);
     if (block === undefined) return false;
-    return refusesLink(block, link) || (kind === 'certificate' && link.timeMs === requester?.timeMs);
+    return (
+      refusesLink(block, link) ||
+      (kind === 'certificate' && block.releasedMs === 0 && link.timeMs === requester?.timeMs)
+    );
   });
 }

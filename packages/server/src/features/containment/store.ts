@@ -64,7 +64,11 @@ export async function listItems(
 }
 
 /** Returns how many more blocks, items or retirements a top-level namespace may store. Concurrent requests can exceed it slightly. */
-export function countRoom(runtime: StateReader, resource: keyof typeof containmentLimits, tenant: string): number {
+export function countRoom(
+  runtime: Pick<StateReader, 'state'>,
+  resource: keyof typeof containmentLimits,
+  tenant: string,
+): number {
   const limits = containmentLimits[resource];
   const read = (owner: string): number => readContainmentCounter(getStore(runtime), `${resource}/${owner}`);
   const shares = [limits.tenant - read(tenant), limits.cluster / 2 - read('*') + read(rootNamespace)];

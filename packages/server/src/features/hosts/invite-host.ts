@@ -15,9 +15,9 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { appRoleMount, getHostGroupRoleName } from '@lockstep/service/names';
 import type { Runtime } from '../../request/runtime.ts';
 import { requireRoomForWrapping } from '../../request/namespace-quotas.ts';
-import { getCallScope, getTenantId } from '../../request/scope.ts';
+import { getCallScope } from '../../request/scope.ts';
 import { buildWrappingToken } from '../../request/wrapping/wrapping-token.ts';
-import { countRoom } from '../containment/store.ts';
+import { requireRoomToRetire } from '../containment/retire.ts';
 import type { GroupRequests } from './group-requests.ts';
 import { enrollmentGraceMs, invitationMembersMax, invitationTtlSeconds } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
@@ -39,8 +39,7 @@ export async function inviteHost(
   const scope = getCallScope(call);
   const replaced = buildReplacement(runtime, call, options);
   requireRoomForWrapping(runtime, scope);
-  if (countRoom(runtime, 'retirements', getTenantId(scope)) === 0)
-    throw new LockstepError('rate-limited', 'too many hosts were removed in the last 32 days; invite this one later');
+  requireRoomToRetire(runtime, call);
   await requests.ensure();
   const mount = findMountByPath(runtime.state(scope.mounts.system), appRoleMount)?.view;
   assert(mount !== undefined, 'a host group has an AppRole mount');

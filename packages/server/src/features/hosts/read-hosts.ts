@@ -8,7 +8,7 @@ import {
 } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
-import { isRetirement } from '@lockstep/auth/token/containment/retirements';
+import { findRetirement, isRetirement } from '@lockstep/auth/token/containment/retirements';
 import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import type { Call } from '@lockstep/contract/engine';
 import { derivePrincipal } from '@lockstep/contract/provenance';
@@ -79,7 +79,10 @@ function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: nu
     state: state === 'enrolled' && isSilent ? 'silent' : state,
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
     agent_version: report.agent_version,
-    services: report.services.map((service) => ({ ...service, ready: service.ready && !isSilent })),
+    services: report.services.map((service) => ({
+      ...service,
+      ready: service.ready && !isSilent && state !== 'revoked',
+    })),
   };
 }
 
@@ -91,7 +94,8 @@ function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): Enrol
     stored.links.some((link) => listBlocks(link.principal).some((block) => refusesLink(block, link)))
   )
     return 'contained';
-  if (!hasSecretId(runtime, scope, stored)) return 'revoked';
+  const isRemoved = findRetirement(getStore(runtime), stored.links.at(-1)?.principal ?? '') !== undefined;
+  if (isRemoved || !hasSecretId(runtime, scope, stored)) return 'revoked';
   const identities = getScanState(runtime, scope.mounts.identity);
   if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';

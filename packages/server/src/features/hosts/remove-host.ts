@@ -2,17 +2,14 @@ import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.gen
 import { countGroupHosts, findHostAlias, findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
-import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
-import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
+import { getCallScope } from '../../request/scope.ts';
+import { buildRetirement } from '../containment/retire.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildSecretIdDeletion } from './secret-ids.ts';
@@ -91,19 +88,11 @@ export function requireUncontained(runtime: StateReader, name: string, principal
 
 /** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */
 export function buildRemoval(runtime: StateReader, call: Call, stored: StoredHost): Removal {
-  const { factVersion } = call;
-  const retiredMs = getLogTimeMs(call);
-  const retirement = tokenFacts.encode({
-    type: 'principalRetired',
-    principal: stored.links.at(-1)?.principal ?? '',
-    tenant: getTenantId(call.namespace),
-    retiredMs,
-    expiresMs: retiredMs + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
-  });
+  const { principal = '', timeMs: createdMs = 0 } = stored.links.at(-1) ?? {};
   return {
     facts: [{ type: 'hostRemoved', name: stored.name }, ...buildIdentityRemoval(call, stored)],
     parentFacts: [
-      { mount: clusterMounts.token, factVersion, fact: retirement },
+      buildRetirement(runtime, call, { principal, createdMs, allowsLaterLinks: false }),
       ...buildSecretIdDeletion(runtime, call, stored),
     ],
   };
@@ -118,11 +107,4 @@ function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly Ide
     ...(alias === undefined ? [] : [{ type: 'aliasRemoved', id: alias.id } as const]),
     ...(isOwnEntity ? [{ type: 'entityRemoved', id: entityId } as const] : []),
   ];
-}
-
-/** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
-function findUnstoredTtlSecondsMax(runtime: StateReader, call: Call): number {
-  return readMountTable(getRoutingState(runtime, getCallScope(call).mounts))
-    .mounts.filter((mount) => mount.kind === 'spiffe' || getMountClass(mount) === 'auth')
-    .reduce((max, { maxLeaseTtlSeconds }) => Math.max(max, maxLeaseTtlSeconds), systemLeaseTtlSeconds);
 }

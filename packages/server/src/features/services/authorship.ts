@@ -1,13 +1,13 @@
 // Records who placed and changed a service. See "Services" in docs/design/containment.md.
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { appendLinks, handOverLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
-import { readRevokedMs } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { isSuspended, listAuthorLinks } from '../../request/service-links.ts';
+import { isNameReserved, isSuspended, listAuthorLinks } from '../../request/service-links.ts';
 import { fail, type Finding, warn } from './diagnosis/step.ts';
 
 export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'movedMs'>;
@@ -17,6 +17,7 @@ export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'mov
  * does not confirm it.
  */
 export function recordAuthor(
+  runtime: Pick<StateReader, 'state'>,
   call: Call,
   before: ServiceRecord | undefined,
   { name, definitionJson, hasMoved }: Pick<ServiceRecord, 'name' | 'definitionJson'> & { readonly hasMoved: boolean },
@@ -25,7 +26,7 @@ export function recordAuthor(
   if (before?.definitionJson === definitionJson) return { placeLinks, authorLinks, movedMs };
   const authors = appendAuthor(call, authorLinks);
   if (before !== undefined && !hasMoved) return { placeLinks, authorLinks: authors, movedMs };
-  const hadPlace = hasMoved || readRevokedMs(call.state, name) !== undefined;
+  const hadPlace = hasMoved || isNameReserved(runtime, call.namespace.id, name, getLogTimeMs(call));
   return { placeLinks: requirePlaceLinks(call, name), authorLinks: authors, movedMs: hadPlace ? call.now : 0 };
 }
 

@@ -19,7 +19,6 @@ import type { Runtime } from '../../request/runtime.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
-import { runRevocationTimer } from './revoke-tokens.ts';
 import { confirmService, deleteService, writeService } from './write-service.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
@@ -53,8 +52,6 @@ export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly 
       ...createOwnerRoutes(runtime),
       ...diagnosisRoutes,
     ],
-    due: (call, key) => runRevocationTimer(runtime, call, key),
-    timers: [{ prefix: '', class: 'exempt' }],
   });
 }
 

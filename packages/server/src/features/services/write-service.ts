@@ -16,6 +16,7 @@ import { type ParsedService, parseDefinition } from '@lockstep/service/parse-def
 import { ServiceError } from '@lockstep/service/service-error';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
+import type { FactRecord } from '../../apply/transaction.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
@@ -26,7 +27,8 @@ import { NestedRequests } from '../../request/nested-requests.ts';
 import { discardSpiffeRoleEdits, findAttachedAcl } from './outside-restrictions.ts';
 import { listOwnerViolations, requireAllowedPlace, requireCallerHasNeeds, requireMembership } from './ownership.ts';
 import { formatService, readService, requireService, type StoredService, toStoredService } from './read-services.ts';
-import { isSuspended } from '../../request/service-links.ts';
+import { buildRetirement, requireRoomToRetire } from '../containment/retire.ts';
+import { deriveServicePrincipal, isSuspended } from '../../request/service-links.ts';
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 
@@ -55,6 +57,7 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
+  if (before === undefined) requireRoomToRetire(runtime, call);
   const expansion = await expandIfAllowed(requests, service);
   const derived = await writeObjects(requests, { ...service, ...expansion }, before);
   await updateHostGroups(requests, service, expansion, before);
@@ -66,7 +69,7 @@ export async function writeService(
   }
   const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
   const content = { ...buildRecord(requests, service, expansion, before), derived };
-  const record = { ...content, ...recordAuthor(call, before, { ...content, hasMoved }) };
+  const record = { ...content, ...recordAuthor(runtime, call, before, { ...content, hasMoved }) };
   const finding = checkAuthors(runtime, call, record);
   if (finding !== undefined) requests.warnings.push(`${finding.message}; ${finding.next_step}`);
   const reply = buildReply(requests, formatService(runtime, requests.scope, toStoredService(record)));
@@ -74,8 +77,13 @@ export async function writeService(
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
-  const facts = [{ type: 'serviceWritten', ...record } as const, ...(hasMoved ? [buildRevocation(before)] : [])];
-  return { facts, parentFacts, events: [buildEvent('write', name)], reply };
+  const revocations = hasMoved ? [buildRevocation(runtime, call, before)] : [];
+  return {
+    facts: [{ type: 'serviceWritten', ...record }],
+    parentFacts: [...parentFacts, ...revocations],
+    events: [buildEvent('write', name)],
+    reply,
+  };
 }
 
 /**
@@ -105,9 +113,10 @@ export async function confirmService(
     return { reply: { warnings: ['the service awaits no confirmation, so nothing was changed'] } };
   await expandIfAllowed(requests, parseDefinition(name, service.definition));
   // A token with only a link to the service would become valid again.
-  const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(service)] : [];
+  const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(runtime, call, service)] : [];
   return {
-    facts: [{ type: 'serviceWritten', ...service, ...authorship }, ...revocations],
+    facts: [{ type: 'serviceWritten', ...service, ...authorship }],
+    parentFacts: revocations,
     events: [buildEvent('write', name)],
     reply: {},
   };
@@ -124,8 +133,8 @@ export async function deleteService(runtime: Runtime, call: Call, name: string):
   await deleteObjects(requests, service.derived);
   if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
   return {
-    facts: [{ type: 'serviceDeleted', name }, buildRevocation(service)],
-    parentFacts: await requests.finish(),
+    facts: [{ type: 'serviceDeleted', name }],
+    parentFacts: [...(await requests.finish()), buildRevocation(runtime, call, service)],
     events: [buildEvent('delete', name)],
     reply: {},
   };
@@ -226,11 +235,10 @@ function buildRecord(
 const buildReply = ({ warnings }: NestedRequests, data: JsonObject): Decision<ServiceFact>['reply'] =>
   warnings.length === 0 ? { data } : { data, warnings };
 
-const buildRevocation = ({ name, loginMount }: ServiceRecord): ServiceFact => ({
-  type: 'serviceTokensRevoked',
-  name,
-  loginMount,
-});
+function buildRevocation(runtime: Runtime, call: Call, { name, createdMs }: ServiceRecord): FactRecord {
+  const principal = deriveServicePrincipal(call.namespace.id, name);
+  return buildRetirement(runtime, call, { principal, createdMs, allowsLaterLinks: true });
+}
 
 const buildEvent = (action: 'write' | 'delete', name: string): EngineEvent => ({
   type: `service/${action}`,

@@ -72,7 +72,7 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
   if (leader !== undefined && length !== undefined) return redirect(request, leader);
   const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
   const rewindsTime = parseRewindHeader(request);
-  const { index, saved, isSealed } = await node.restorer.restore({
+  const { index, saved, isSealed, warnings } = await node.restorer.restore({
     data: extractSnapshotArchive(body),
     expectedBytes: Number(length ?? 0),
     force,
@@ -89,10 +89,10 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
     ...(rewindsTime && { rewind_time: true }),
   };
   // A snapshot that was saved under the wrong time has brought that time with it.
-  if (saved.logTimeMs < node.wallMs() + timeRewindMsMin) return { data };
-  if (rewindsTime && !isSealed && (await tryRewind(node, signal))) return { data };
+  if (saved.logTimeMs < node.wallMs() + timeRewindMsMin) return { data, warnings };
+  if (rewindsTime && !isSealed && (await tryRewind(node, signal))) return { data, warnings };
   const warning = `the snapshot has moved the cluster time to ${new Date(saved.logTimeMs).toISOString()}, ahead of this node's clock; run lockstep time rewind`;
-  return { data, warnings: [warning] };
+  return { data, warnings: [warning, ...warnings] };
 }
 
 function parseRewindHeader({ headerValues }: ApiRequest): boolean {

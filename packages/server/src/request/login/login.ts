@@ -33,7 +33,6 @@ import {
 import { chargeLoginQuota } from './login-quota.ts';
 import { confineServiceLogin } from './service-login.ts';
 import { getCallScope, type Scope } from '../scope.ts';
-import { hasRevokedSvid } from '../service-tokens.ts';
 
 /** The result of a login, with the facts and preconditions that store it. */
 export interface LoginFacts {
@@ -95,9 +94,11 @@ function decideLogin(
   const { now, random, factVersion } = call;
   const tokens = runtime.state(clusterMounts.token);
   if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + runtime.time.offsetMs)))
-    throw new LoginFailedError('denied', 'permission denied', 'the login derives from a contained principal');
-  if (hasRevokedSvid(runtime, origin.mount, grant))
-    throw new LoginFailedError('denied', 'permission denied', 'the service has moved since the SVID was minted');
+    throw new LoginFailedError(
+      'denied',
+      'permission denied',
+      'the login derives from a contained principal, a removed host, or a service that has moved or was deleted',
+    );
   const constraints = listLoginConstraints(runtime, call, changes);
   const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.

@@ -14,11 +14,11 @@ import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
-import { readRevokedMs, readServiceRecord } from '../../apply/services/records.ts';
+import { readServiceRecord } from '../../apply/services/records.ts';
 import { readIdentity } from '../authenticate.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
-import { listServiceLinks, resolveServiceLinks } from '../service-links.ts';
+import { findServiceRetirement, isNameReserved, listServiceLinks, resolveServiceLinks } from '../service-links.ts';
 import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -49,14 +49,14 @@ export function confineServiceLogin(
   };
   if (grant.alias?.name.toLowerCase().startsWith(serviceAliasPrefix) === true)
     refuse(`an alias that starts with "${serviceAliasPrefix}" belongs to a service`);
-  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(runtime, grant, subject)))
+  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(runtime, call, grant, subject)))
     if (namespace !== call.mount.namespace || name !== service?.name)
       refuse("the SVID of a service can log in only to that service's role");
   if (service === undefined) return { grant, subjectFacts: [] };
   const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
-  // Minting records nothing, so a former host can obtain an SVID whose time is later than that of the move.
-  const hasMoved = readRevokedMs(runtime.state(getCallScope(call).mounts.service), service.name) !== undefined;
+  // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
+  const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
   if (hasMoved && !isFromHostGroup(runtime, call, grant, place.hosts))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
@@ -79,6 +79,7 @@ function findLoginService(runtime: Reader, call: Call, grant: LoginGrant): Servi
 /** Finds the current or recently deleted service with a SPIFFE ID. An SVID's link to its ID names the minting namespace. */
 function listSvidServices(
   runtime: Reader,
+  call: Call,
   { provenance = [] }: LoginGrant,
   id: string,
 ): readonly { readonly namespace: string; readonly name: string }[] {
@@ -88,7 +89,9 @@ function listSvidServices(
     const namespace = parsePrincipal(principal, 'login')?.namespace;
     if (namespace === undefined || principal !== derivePrincipal(namespace, 'login', id)) return [];
     const state = runtime.state(getNamespaceMounts(namespace).service);
-    return (readServiceRecord(state, name) ?? readRevokedMs(state, name)) === undefined ? [] : { namespace, name };
+    const isTaken =
+      readServiceRecord(state, name) !== undefined || isNameReserved(runtime, namespace, name, getLogTimeMs(call));
+    return isTaken ? { namespace, name } : [];
   });
 }
 

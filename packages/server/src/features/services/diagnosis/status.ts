@@ -8,7 +8,6 @@ import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { getServiceRoleName } from '@lockstep/service/names';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { isRevokedWithService } from '../../../request/service-tokens.ts';
 import { formatTime } from '../../inventory/reports/context.ts';
 import { type MemberFlush, readEvidence } from '../../inventory/uses/evidence.ts';
 import { iterateUsesOfCaller } from '../../inventory/uses/read-uses.ts';
@@ -143,7 +142,7 @@ async function countCredentials(
     }
     const token = readTokenRecord(state, key.slice(prefix.length));
     const isOwn = token !== undefined && getTokenRole(token) === getServiceRoleName(service.name);
-    if (!isOwn || keepIfAlive(state, token, call.now) === undefined || isRevokedWithService(runtime, token)) continue;
+    if (!isOwn || keepIfAlive(state, token, call.now) === undefined) continue;
     counts.tokens++;
     const range = { prefix: tokenLeasesPrefix(token.id), limit: leasesPerTokenCountedMax };
     const { length } = await runtime.state(scope.mounts.lease).keys(range);

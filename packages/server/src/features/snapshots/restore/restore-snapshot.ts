@@ -26,7 +26,7 @@ import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from 
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
-import type { Carryover, RestoreCapture } from '../../../request/record-rules.ts';
+import type { Carryover, RestoreCapture, RestoreContext } from '../../../request/record-rules.ts';
 
 export interface SnapshotRestorerDependencies {
   readonly clusterId: string;
@@ -68,6 +68,7 @@ export interface RestoreResult {
   readonly saved: SavedSnapshot;
   /** True if an operator must unseal the nodes with the snapshot's key shares. */
   readonly isSealed: boolean;
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -110,12 +111,21 @@ export class SnapshotRestorer {
       await releaseMemberSpace(this.#getMembers(), id);
       throw error;
     });
+    const { nowMs, offsetMs } = await this.#deps.readTime();
+    const warnings: string[] = [];
+    const context: RestoreContext = {
+      isForced: force,
+      needsShares,
+      isFromOtherCluster: saved.clusterId !== this.#deps.clusterId,
+      ageMs: nowMs + offsetMs - saved.logTimeMs - saved.timeOffsetMs,
+      warn: (message) => void warnings.push(message),
+    };
     // Each carryover surrounds the later ones and the commit.
     const run = ([carry, ...rest]: readonly Carryover[], captures: readonly RestoreCapture[]): Promise<LogIndex> =>
       carry === undefined
         ? this.#commit({ id, saved, seal, needsShares, request, captures })
-        : carry((capture) => run(rest, captures.concat(capture ?? [])), { isForced: force, needsShares });
-    return { index: await run(carryovers, []), saved, isSealed: needsShares };
+        : carry((capture) => run(rest, captures.concat(capture ?? [])), context);
+    return { index: await run(carryovers, []), saved, isSealed: needsShares, warnings };
   }
 
   /** Stores the upload, and reserves space for it as it grows. */

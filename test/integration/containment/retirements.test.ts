@@ -1,0 +1,154 @@
+import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
+import { findRetirement } from '@lockstep/auth/token/containment/retirements';
+import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { stabilizeTime } from '../../support/stable-time.fixture.ts';
+import { waitTimeoutMs } from '../../support/wait.ts';
+import { findHost, HostMachine, prepareForServices, requireToken } from '../hosts/enrolled-host.fixture.ts';
+import { observeHost } from '../namespaces/tenants.fixture.ts';
+import { Client } from './fleet.fixture.ts';
+
+const dayMs = 86_400_000;
+const snapshotPath = 'sys/storage/raft/snapshot';
+const orders = derivePrincipal(rootNamespace, 'login', 'orders');
+
+/** Starts a node with the service `orders`, which runs on the host `web-1`. */
+async function startSite() {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const root = new Client({ node });
+  const observed = observeHost();
+  await prepareForServices(node);
+  const runtime = observed.runtime();
+  const place = (hosts: string) => root.ask('sys/services/orders', { owner: 'shop', runs_on: { hosts } });
+  await place('web');
+  const host = await HostMachine.enroll(node, 'web-1');
+  const logIn = (jwt: string) =>
+    node.call('POST', 'auth/spiffe/login', { token: '', body: { role: 'service-orders', jwt } });
+  /** Obtains an SVID and a token of the service. The result returns the statuses of their next uses. */
+  const obtain = async (): Promise<() => Promise<readonly number[]>> => {
+    const mint = { token: await host.logIn(), body: { audience: 'lockstep', workload: { name: 'orders' } } };
+    const svid = JSON.parse((await node.call('POST', 'spiffe/role/hosts-web/mintjwt', mint)).text).data.token;
+    const token = requireToken(await logIn(svid));
+    return async () => [
+      (await logIn(svid)).status,
+      (await node.call('GET', 'auth/token/lookup-self', { token })).status,
+    ];
+  };
+  const save = async () => {
+    const { bytes } = await root.send(snapshotPath);
+    return async (): Promise<readonly string[]> =>
+      JSON.parse((await root.send(snapshotPath, bytes)).text).warnings ?? [];
+  };
+  const revoke = {
+    'removed host': () => root.ask('sys/hosts/groups/web/remove', { name: 'web-1' }),
+    'deleted service': () => node.data('DELETE', 'sys/services/orders'),
+    'moved service': () => place('other'),
+  };
+  return { node, root, runtime, host, place, obtain, save, revoke };
+}
+
+describe.each(['removed host', 'deleted service', 'moved service'] as const)('the credentials of a %s', (kind) => {
+  test('stay revoked after repeated restores', async () => {
+    const { node, host, obtain, save, revoke } = await startSite();
+    const use = await obtain();
+    const restore = await save();
+    await revoke[kind]();
+    for (const _ of [1, 2]) {
+      expect(await restore()).toEqual([]);
+      expect(await use()).toEqual([403, 403]);
+    }
+    if (kind !== 'removed host') return expect(await (await obtain())()).toEqual([200, 200]);
+    expect((await host.tryLogIn()).status).not.toBe(200);
+    expect(await findHost(node, 'web-1')).toMatchObject({ state: 'revoked' });
+    await revoke[kind]();
+    expect((await (await HostMachine.enroll(node, 'web-1')).tryLogIn()).status).toBe(200);
+  });
+});
+
+test('a restore that brings back a namespace keeps its containments', async () => {
+  const { node, root, save } = await startSite();
+  const body = { password: 'correct horse' };
+  const logIn = () => node.call('POST', 'team/auth/userpass/login/alice', { token: '', body });
+  await root.ask('sys/namespaces/team', {});
+  await root.ask('team/sys/auth/userpass', { type: 'userpass' });
+  await root.ask('team/auth/userpass/users/alice', body);
+  const principal = JSON.parse((await logIn()).text).auth.entity_id;
+  const restore = await save();
+  await root.ask('team/sys/containment/contain', { principal });
+  await node.data('DELETE', 'sys/namespaces/team');
+  await expect.poll(async () => (await node.call('GET', 'sys/namespaces/team')).status).toBe(404);
+  await restore();
+  expect((await logIn()).status).toBe(403);
+  await expect.poll(async () => (await root.send('team/sys/containment/status', { principal })).status).toBe(200);
+});
+
+test.each(['removed host', 'deleted service'] as const)('a rewind revives no SVID of a %s', async (kind) => {
+  const { node, root, runtime, place, obtain, revoke } = await startSite();
+  const use = await obtain();
+  await revoke[kind]();
+  await place('web');
+  node.advance(40 * dayMs);
+  await expect.poll(() => runtime.confirmRead(performance.now() + waitTimeoutMs)).toBeGreaterThan(Date.now() + dayMs);
+  for (const _ of ['revocation', 'expiry']) await new RetirementScanner(runtime).run(new AbortController().signal);
+  node.clockErrorMs = -40 * dayMs;
+  await withProofFile(node.config.dataDirectory, (key) => root.ask('sys/time/rewind', { key }));
+  // The SPIFFE mount returns to the key that signed the SVID.
+  await expect.poll(async () => (await use())[0]).toBeOneOf([200, 403]);
+  expect(await use()).toEqual([403, 403]);
+});
+
+test("a failback repeats the revocation of a service's credentials, once", async () => {
+  const { runtime, obtain } = await startSite();
+  const retirement = {
+    ...principalRetiredCodec.initial,
+    principal: orders,
+    tenant: rootNamespace,
+    retiredMs: Date.now(),
+  };
+  const fact = tokenFacts.encode({ ...retirement, type: 'principalRetired', allowsLaterLinks: true });
+  const facts = [{ mount: clusterMounts.token, factVersion: runtime.factVersion, fact }];
+  const lost = { facts, expects: [], idempotency: undefined, restoredIndex: 0 };
+  const listRepeated = () => examineLostTransaction(runtime, lost).flatMap(({ repeat }) => repeat ?? []);
+  const use = await obtain();
+  await runtime.recordFacts({ facts: listRepeated(), expects: [] });
+  expect([await use(), await (await obtain())(), listRepeated()]).toEqual([[403, 403], [200, 200], []]);
+});
+
+test('a retirement that a restore has kept expires, and a later restore says what returns', async () => {
+  const { node, runtime, save, revoke } = await startSite();
+  const count = (): number => readContainmentCounter(runtime.state(clusterMounts.token), 'retirements/*');
+  const restore = await save();
+  await revoke['deleted service']();
+  await restore();
+  await expect.poll(count).toBe(1);
+  node.advance(33 * dayMs);
+  await stabilizeTime(node, runtime);
+  await expect.poll(count).toBe(0);
+  expect(findRetirement(runtime.state(clusterMounts.token), orders)).toBeUndefined();
+  expect(await restore()).toEqual([expect.stringContaining('hosts that were removed more than 32 days ago')]);
+});
+
+test("a restore keeps more retirements than its log entry holds, and one tenant does not displace another's", async () => {
+  const { runtime, save, revoke } = await startSite();
+  const restore = await save();
+  await revoke['deleted service']();
+  // Long principals fill the entry with few records.
+  const principals = Array.from({ length: 700 }, (_, at) => String(at).padEnd(2_000, '-'));
+  const facts = principals.map((principal) => ({
+    mount: clusterMounts.token,
+    factVersion: runtime.factVersion,
+    fact: tokenFacts.encode({ ...principalRetiredCodec.initial, type: 'principalRetired', principal, tenant: 'other' }),
+  }));
+  await runtime.recordFacts({ facts, expects: [] });
+  expect(await restore()).toEqual([expect.stringContaining('apply again now')]);
+  expect(Buffer.from(runtime.carriedContainments ?? []).includes(orders)).toBe(true);
+  expect(principals.filter((one) => findRetirement(runtime.state(clusterMounts.token), one) === undefined)).toEqual([]);
+});
