@@ -172,7 +172,7 @@ async function declare({ world, allowed, logInMember }: Site, service: Service, 
   const body = { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs'), env: { API: secret }, files };
   const response = await world.revoke(
     nameMove(world, name, place),
-    { kind: 'service-move', survivesRestore: false },
+    { kind: 'service-move', survivesRestore: true },
     () => service.definition.write(definition, () => world.call('write', `sys/services/${name}`, body, { token })),
   );
   service.place = place;
