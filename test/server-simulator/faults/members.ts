@@ -13,7 +13,7 @@ export const workload: Workload = {
       if (random.chance(0.4)) return;
       const added = cluster.addEmptyMachine();
       await waitUntilJoined(world, added);
-      await retry(() => isVoter(added) || write('sys/cluster/promote', { node: added.name }, inRoot));
+      await retry<unknown>(() => isVoter(added) || write('sys/cluster/promote', { node: added.name }, inRoot));
       const removed = random.pick(cluster.machines);
       await retry(() => removeMember(world, removed));
       // Clients still reach the removed node for a while.
