@@ -77,3 +77,14 @@ test('revoking a prefix waits for the database by default, as in Vault', async (
   const { status } = await node.call('POST', 'sys/leases/revoke-prefix/database/creds/waited');
   expect([status, external.accounts.size]).toEqual([204, 0]);
 });
+
+test('refuses to renew a lease whose token has just expired', async () => {
+  const { auth } = (await node.call('POST', 'auth/token/create', { body: { ttl: '2m' } })).body;
+  const token = (auth as { readonly client_token: string }).client_token;
+  const { lease_id } = (await node.call('GET', 'database/creds/waited', { token })).body;
+  const renew = async (): Promise<number> =>
+    (await node.call('POST', 'sys/leases/renew', { body: { lease_id } })).status;
+  expect(await renew()).toBe(200);
+  node.advance(120_000);
+  expect(await renew()).toBe(400);
+});

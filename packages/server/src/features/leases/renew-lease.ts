@@ -5,6 +5,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { requireExpiryOutsideStep, requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
+import { expectLiveLease } from '../../request/pipeline/4-commit/issued-credentials.ts';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findIssuingEngine } from '../../request/resolve-mount.ts';
 import { requireLease } from './read-routes.ts';
@@ -28,7 +29,9 @@ export async function renewLease(runtime: EngineRunner, options: Renewal): Promi
   if (findTokenByLeaseId(runtime, options.id, call) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
   const lease = requireLease(runtime, call, options.id);
-  if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
+  // A lease ends with its token, although the leader marks it only later.
+  if (lease.isRevoking || !runtime.areExpectationsMet(expectLiveLease(lease), call.now))
+    throw new LockstepError('invalid-input', 'lease expired');
   const mount = findIssuingEngine(runtime, getRoutingState(runtime, mounts), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');

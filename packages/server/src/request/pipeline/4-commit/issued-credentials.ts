@@ -127,7 +127,7 @@ function issueCredentials(runtime: Runtime, options: DecidedRequest): IssuedCred
   };
 }
 
-function expectLiveLease({
+export function expectLiveLease({
   expiresMs,
   tokenId,
 }: Pick<Lease, 'expiresMs' | 'tokenId'>): readonly TransactionExpectation[] {
