@@ -15,11 +15,15 @@ export class Suspect {
   }
 
   /** Sends a containment. No credential with `source` may work afterwards, even if a client receives it later. */
-  async contain(kind: string, source: string, body: object): Promise<Interval> {
+  async contain(kind: string, source: string, body: object): Promise<void> {
     const { data, sentMs, receivedMs } = await this.#world.write<ContainmentStatus>('sys/containment/contain', body);
     this.containment = { id: data.containment.id, source, sentMs, receivedMs };
     recordBlock(this.#world, source, { kind, survivesRestore: true, sentMs, receivedMs });
-    return this.containment;
+    // Many credentials expire before the round's check.
+    const blocked = this.#world.credentials.filter(({ sources }) => sources.includes(source)).slice(-5);
+    for (const one of blocked)
+      if ((await one.use()).ok && this.#world.listRollbacks({ sentMs, receivedMs }).length === 0)
+        this.#world.fail(`revoked-works/${kind}`, `${one.kind} of ${source}`);
   }
 
   /**

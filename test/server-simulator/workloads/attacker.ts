@@ -69,7 +69,7 @@ export const workload: Workload = {
       }
       const active = attackers.filter(({ action }) => action === 'none');
       const attacker = pickRecent(random, prefer(random, active.length > 0 ? active.slice(-1) : attackers, attackers));
-      for (let count = 0; count < 8; count++)
+      for (let count = 0; count < 5; count++)
         await random
           .pick(attempts)(attacker, random)
           .catch((error: unknown) => {
@@ -142,7 +142,12 @@ async function steal(
 ): Promise<Attacker> {
   const { world, team, hasRecord } = victim;
   const { write } = world;
-  await write(`auth/lab/role/${team}`, { role_id: team, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' });
+  await write(`auth/lab/role/${team}`, {
+    role_id: team,
+    token_policies: 'lab-robot',
+    bind_secret_id: false,
+    secret_id_bound_cidrs: '127.0.0.0/8',
+  });
   const { auth } = await write('auth/lab/login', { role_id: team }, anonymous);
   await write(`identity/entity/id/${auth.entity_id}`, { policies: 'lab-member' });
   await write(
@@ -178,6 +183,7 @@ async function respond(attacker: Attacker, random: SeededRandom): Promise<void> 
   if (suspect.containment === undefined) {
     attacker.action = 'contain';
     await suspect.contain('attacker', team, { principal: random.pick(attacker.principals) });
+    for (const { name, place } of listJobs(attacker).slice(-3)) await runJob(attacker, place, `service-${name}`);
   } else if (action === 'contain' && attacker.hasRecord && random.chance(0.5)) {
     attacker.action = 'withdraw';
     const { sentMs } = suspect.containment;
@@ -220,7 +226,9 @@ function prefer<T>(random: SeededRandom, valid: T, ...others: readonly T[]): T {
 
 function pickToken({ tokens }: Attacker, random: SeededRandom, wanted: HeldToken['holder']): HeldToken {
   const fitting = tokens.filter(({ holder }) => holder === wanted);
-  return random.pick(fitting.length > 0 ? prefer(random, fitting.slice(-1), fitting, tokens) : tokens);
+  // A member's first token has its entity. Other tokens expire soon.
+  const likely = wanted === 'member' ? fitting.slice(0, 1) : fitting.slice(-1);
+  return random.pick(fitting.length > 0 ? prefer(random, likely, fitting, tokens) : tokens);
 }
 
 const createToken: Attempt = async (attacker, random) => {
@@ -260,28 +268,35 @@ const inviteHost: Attempt = async (attacker, random) => {
 const declareService: Attempt = async (attacker, random) => {
   const [{ world, team }, { token }] = [attacker, pickToken(attacker, random, 'member')];
   const [name, place] = [`${team}-${random.pick(['a', 'b'])}`, random.pick([team, approvedJob, ownJob])];
-  const [owner, secret] = [
-    prefer(random, team, team, 'lab-billing'),
-    prefer(random, 'lab-kv/team', 'lab-kv/*', ...secrets.slice(1)),
-  ];
-  if (random.chance(0.1)) await world.remove(`sys/services/${name}`, {}, { token });
-  await world.write(
+  const [path, valid] = [
     `sys/services/${name}`,
-    { owner, runs_on: toRunsOn(place, 'lab-jobs'), env: { API: secret } },
-    { token },
-  );
+    { owner: team, runs_on: toRunsOn(place, 'lab-jobs'), env: { API: 'lab-kv/team' } },
+  ];
+  const hostile = random.pick([
+    { owner: 'lab-billing' },
+    ...['lab-kv/*', ...secrets.slice(1)].map((API) => ({ env: { API } })),
+  ]);
+  if (random.chance(0.1)) await world.remove(path, {}, { token });
+  if (!(await world.call('write', path, { ...valid, ...hostile }, { token })).ok)
+    await world.write(path, valid, { token });
+  else if ('owner' in hostile) world.fail('escalation/owner', name);
   attacker.services.push({ name, place });
-  if (owner !== team) world.fail('escalation/owner', name);
   await (place === team ? logInWithSvid : logInAsJob)(attacker, random);
 };
 
 const logInAsJob: Attempt = async (attacker, random) => {
-  const { team, services, hasRecord } = attacker;
-  const { name, place } = pickRecent(random, services.filter((one) => one.place !== team).slice(-1));
-  const response = await attacker.signJob(place, prefer(random, `service-${name}`, `Service-${name}`, 'lab-billing'))();
-  const isApproved = attacker.action === 'confirm' || (hasRecord && place === approvedJob);
-  await obtain(attacker, response, { holder: 'service', source: isApproved ? `approved ${team}` : team });
+  const { name, place } = pickRecent(random, listJobs(attacker).slice(-1));
+  await runJob(attacker, place, prefer(random, `service-${name}`, `Service-${name}`, 'lab-billing'));
 };
+
+const listJobs = ({ services, team }: Attacker): Attacker['services'] => services.filter(({ place }) => place !== team);
+
+async function runJob(attacker: Attacker, place: string, role: string): Promise<void> {
+  const [{ team, hasRecord }, response] = [attacker, await attacker.signJob(place, role)()];
+  const isApproved = attacker.action === 'confirm' || (hasRecord && place === approvedJob);
+  if (response.ok)
+    await obtain(attacker, response, { holder: 'service', source: isApproved ? `approved ${team}` : team });
+}
 
 const logInWithSvid: Attempt = async (attacker, random) => {
   const { name, place } = pickRecent(random, attacker.services.slice(prefer(random, -1, -3)));

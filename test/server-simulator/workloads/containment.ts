@@ -82,7 +82,7 @@ function respond(world: World, people: readonly Person[]): Operations {
         return await suspect.contain('token-containment', `from ${token}`, { principal: token });
       if (action === 'offboard') {
         await suspect.contain('offboarding', `session of ${name}`, { principal, since: '0s' });
-        if (random.chance(0.7)) return undefined;
+        if (person.action !== 'offboard' || random.chance(0.7)) return undefined;
         // No release may run beside the wider containment.
         [person.action, suspect.containment] = ['contain', undefined];
       }
