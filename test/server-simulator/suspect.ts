@@ -1,5 +1,5 @@
 import type { ContainmentList, ContainmentStatus } from '@lockstep/contract/containment-reports';
-import type { Interval, Response } from './client.ts';
+import { type Interval, isConfirmedByStandby, type Response } from './client.ts';
 import { expectSuccess, RequestFailure, type Revocation, type World } from './world.ts';
 
 /** What the clients know about a principal that may be contained, and the oracle of its containment's status. */
@@ -16,9 +16,10 @@ export class Suspect {
 
   /** Sends a containment. No credential with `source` may work afterwards, even if a client receives it later. */
   async contain(kind: string, source: string, body: object): Promise<void> {
-    const { data, sentMs, receivedMs } = await this.#world.write<ContainmentStatus>('sys/containment/contain', body);
+    const response = await this.#world.write<ContainmentStatus>('sys/containment/contain', body);
+    const [{ data, sentMs, receivedMs }, isReplicated] = [response, isConfirmedByStandby(response)];
     this.containment = { id: data.containment.id, source, sentMs, receivedMs };
-    recordBlock(this.#world, source, { kind, survivesRestore: true, sentMs, receivedMs });
+    recordBlock(this.#world, source, { kind, survivesRestore: true, isReplicated, sentMs, receivedMs });
     // Many credentials expire before the round's check.
     const blocked = this.#world.credentials.filter(({ sources }) => sources.includes(source)).slice(-5);
     for (const one of blocked)

@@ -62,11 +62,9 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/login/service-login.ts', from: 'name.startsWith(prefix)', to: 'name.endsWith(prefix)' }],
   },
   {
-    name: 'deletion-keeps-derived-objects',
+    name: 'last-host-keeps-group',
     invariant: 'left-behind/sys/policies',
     workloads: ['services'],
-    patches: [
-      { module: '/services/write-service.ts', from: 'await deleteObjects(requests, service.derived);', to: '' },
-    ],
+    patches: [{ module: '/hosts/remove-host.ts', from: 'await requests.release();', to: '' }],
   },
 ];

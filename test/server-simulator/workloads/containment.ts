@@ -97,7 +97,7 @@ function respond(world: World, people: readonly Person[]): Operations {
       // A new version with the same value replaces nothing.
       await world.write(path, { data: { value: path === replacedSecret ? id : path } });
       await world.write('sys/containment/rotate', { principal });
-      if (random.chance(0.15)) {
+      if (person.suspect.containment !== undefined && random.chance(0.15)) {
         person.action = 'release';
         person.release = await release(world, principal);
       } else if (random.chance(0.3)) {

@@ -65,14 +65,20 @@ export const workload: Workload = {
           taint.endMs = (await world.revoke('mesh', rules, () => write('mesh/rotation/taint'))).receivedMs;
         },
       },
-      check: async () => {
-        for (const kind of ['x509', 'mesh'])
-          await expectSuccess(world, 'svid/stops', async () => use(await mint(world, 'web', kind)));
-      },
+      check: () => expectSuccess(world, 'svid/stops', () => checkLifetime(world, use)),
       finish: () => Promise.all(mounts.map((path) => remove(path))),
     };
   },
 };
+
+/** Presents new SVIDs shortly before and after their expiry. */
+async function checkLifetime(world: World, use: (svid: Svid) => Promise<void>): Promise<void> {
+  const svids = [await mint(world, 'web', 'x509'), await mint(world, 'web', 'mesh')];
+  await world.settle(ttlMs - 2 * minuteMs);
+  for (const svid of svids) await use(svid);
+  await world.settle(4 * minuteMs);
+  for (const { logIn } of svids) await logIn();
+}
 
 function configure({ read, write, remove }: World): Operations {
   return {
