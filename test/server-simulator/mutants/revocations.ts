@@ -14,9 +14,16 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
+    // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.
     name: 'svid-works-after-rewind',
     invariant: 'revoked-works',
     workloads: ['services'],
-    patches: [{ module: '/containment/retirement-scanner.ts', from: 'timeMs <= stableMs', to: 'timeMs <= nowMs' }],
+    patches: [
+      {
+        module: '/containment/retirement-scanner.ts',
+        from: 'timeMs <= stableMs',
+        to: 'timeMs - 767 * 3_600_000 <= nowMs',
+      },
+    ],
   },
 ];
