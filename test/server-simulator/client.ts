@@ -29,6 +29,8 @@ export interface Response<Data = unknown> extends Interval {
   readonly code: ErrorCode | undefined;
   /** True if the error promises that the request changed nothing. */
   readonly isRefused: boolean;
+  /** Alternating names and values. */
+  readonly headers: readonly string[];
   readonly body: Buffer;
   readonly data: Data;
   readonly auth: { readonly [field in 'client_token' | 'accessor' | 'entity_id']: string } & {
@@ -46,13 +48,13 @@ export interface Response<Data = unknown> extends Interval {
 export async function sendRequest<Data>(request: Request): Promise<Response<Data>> {
   const [sentMs, requestId] = [performance.now(), randomUUID()];
   const response = await callProcess(request, requestId);
-  const { status, body = '{}', contentType } = toHttpReply(request.operation, request.path, response);
+  const { status, body = '{}', contentType, headers } = toHttpReply(request.operation, request.path, response);
   const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
   loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
   const code = response.kind === 'error' ? response.code : undefined;
   const isRefused = code !== undefined && errorTable[code].refused;
   const fields = contentType === 'application/json' ? JSON.parse(bytes.toString()) : {};
-  return { ...fields, requestId, ok: status < 300, status, code, isRefused, body: bytes, sentMs, receivedMs };
+  return { ...fields, requestId, ok: status < 300, status, code, isRefused, headers, body: bytes, sentMs, receivedMs };
 }
 
 async function callProcess(

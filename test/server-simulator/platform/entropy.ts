@@ -59,7 +59,15 @@ export function installCrypto(): void {
     sign: (algorithm: Algorithm, key: webcrypto.CryptoKey, data: Uint8Array) =>
       delay(poolDelayMs).then(() => sign(getHash(algorithm, key), data, toKeyInput(algorithm, key))),
     verify: (algorithm: Algorithm, key: webcrypto.CryptoKey, signature: Uint8Array, data: Uint8Array) =>
-      delay(poolDelayMs).then(() => verify(getHash(algorithm, key), data, toKeyInput(algorithm, key), signature)),
+      delay(poolDelayMs).then(() =>
+        key.type === 'secret'
+          ? crypto
+              .createHmac(getHash(algorithm, key) ?? '', crypto.KeyObject.from(key))
+              .update(data)
+              .digest()
+              .equals(signature)
+          : verify(getHash(algorithm, key), data, toKeyInput(algorithm, key), signature),
+      ),
   });
 }
 

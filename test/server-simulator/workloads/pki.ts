@@ -121,7 +121,6 @@ async function issue(world: World, random: SeededRandom, role: Register<Role>, c
     seconds <= max_ttl && allowed_domains.split(',').some((domain) => name.endsWith(`.${domain}`));
   if (!role.listPossible(response).some(allows) || leaf.ca || !leaf.verify(ca.publicKey))
     world.fail('certificate/exceeds-role', `${name} for ${seconds} s`);
-  world.secrets.add(response.data.private_key.split('\n')[1] ?? response.data.private_key);
   return { ...response, revoked: new Register(world, false) };
 }
 
