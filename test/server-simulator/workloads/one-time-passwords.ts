@@ -21,7 +21,7 @@ const sshScript = `
   delete config/zeroaddress
   ! write creds/b ip=(127.0.1.1|127.0.0.2|127.0.0.1 username=root)
   write creds/b ip=127.0.0.1
-  write sys/(|leases/)(revoke|revoke-prefix)/$lease_id sync=true
+  write sys/(|leases/)(revoke|revoke-prefix|revoke-force)/$lease_id
   ! write verify otp=$key`;
 
 const totpScript = `
