@@ -1,11 +1,22 @@
 // Invariants: no request meets a bug or fails only because others ran beside it, and no background task fails.
+import { getContext } from '../cluster.ts';
 import type { Workload } from '../workload.ts';
+import type { World } from '../world.ts';
+
+/** Conflicts that take no turns: a repeated idempotency key, and a transit key that is deleted while in use. */
+const expectedConflicts = /idempotency key|deleted or replaced during this request/;
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async ({ events, cluster, fail }) => {
-    events.on('response', ({ operation, path }, { code, errors }) => {
-      if (code === 'internal' || code === 'contended') fail(`error/${code}`, `${operation} ${path}: ${errors?.join()}`);
+  setUp: async (world) => {
+    const { events, cluster, listRollbacks, fail } = world;
+    const findLastFaultMs = watchFaults(world);
+    events.on('response', ({ operation, path }, response) => {
+      const [{ code, sentMs }, message] = [response, response.errors?.join() ?? ''];
+      // A fault can use up a request's attempts or its deadline (docs/design/conflicts.md).
+      const isHealthy = findLastFaultMs() < sentMs && listRollbacks(response).length === 0;
+      if (code === 'internal' || (code === 'contended' && isHealthy && !expectedConflicts.test(message)))
+        fail(`error/${code}`, `${operation} ${path}: ${message}`);
     });
     cluster.events.on('log', (line) => {
       const { level, event } = JSON.parse(line);
@@ -16,3 +27,18 @@ export const workload: Workload = {
     return {};
   },
 };
+
+/** Returns a function that examines the cluster, and returns when it last saw a faulty machine or a change of leader. */
+function watchFaults({ cluster }: World): () => number {
+  let [lastFaultMs, previous] = [0, ''];
+  return () => {
+    const views = cluster.machines.map((machine) => {
+      const raft = getContext(machine)?.consensus.status().raft;
+      const isHealthy = machine.partition === 0 && machine.syncMs <= cluster.settings.syncMs;
+      return isHealthy && raft?.leader ? raft.term : 'faulty';
+    });
+    if (views.includes('faulty') || views.join() !== previous) lastFaultMs = performance.now();
+    previous = views.join();
+    return lastFaultMs;
+  };
+}

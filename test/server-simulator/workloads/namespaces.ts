@@ -1,0 +1,158 @@
+// Invariants: a tenant reaches nothing outside its namespace, and cannot evade a lock, a quota or its deletion.
+import type { Operation } from '@lockstep/contract/engine';
+import type { SeededRandom } from '../../simulator/random.ts';
+import type { RequestOptions, Response } from '../client.ts';
+import { createModelPool, type ModelStep, waitFor } from '../model-pool.ts';
+import type { Workload } from '../workload.ts';
+import { allow, inRoot, pickRecent, requireOk, type World } from '../world.ts';
+import { listAdmitted } from './quotas.ts';
+
+/** A namespace with a secret and an administrator. */
+interface Tenant {
+  /** The full path. */
+  readonly namespace: string;
+  readonly token: string;
+  readonly accessor: string;
+  readonly value: string;
+}
+
+interface Family {
+  readonly parent: Tenant;
+  child: Tenant;
+  /** What the two namespaces use of each quota. */
+  usage: { mounts: number; tokens: number; namespaces: number };
+}
+
+const initialUsage = { mounts: 2, tokens: 2, namespaces: 1 };
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const base = `${world.namespace === undefined ? '' : `${world.namespace}/`}tenant`;
+    // This tenant's path is a prefix of all others, although it is no ancestor.
+    const neighbor = await createTenant(world, base, 0);
+    const tenants = [neighbor];
+    const onFamily = createModelPool(world, async (_random, id): Promise<Family> => {
+      const parent = await createTenant(world, `${base}${id}`, id);
+      const child = await createTenant(world, `${parent.namespace}/child`, id);
+      tenants.push(parent, child);
+      return { parent, child, usage: { ...initialUsage } };
+    });
+    return {
+      operations: {
+        intrude: (random) =>
+          intrude(world, random, random.pick([neighbor, pickRecent(random, tenants)]), pickRecent(random, tenants)),
+        intrudeParent: onFamily(({ parent, child }, { random }) => intrude(world, random, child, parent)),
+        read: onFamily(async ({ parent, child }, { random, expect }) => {
+          const owner = random.pick([parent, child]);
+          const response = await readSecret(world, random, random.pick([parent, owner]), owner);
+          if (response.status > 404 && response.code !== 'namespace-locked') requireOk(response);
+          expect(response.body.includes(owner.value), 'tenant/own-secret', response.errors ?? response.data);
+        }),
+        lock: onFamily((family, step) => lock(world, family, step)),
+        limit: onFamily((family, step) => limit(world, family, step)),
+        replaceChild: onFamily(async (family, { random, id, expect }) => {
+          const { parent, child: old } = family;
+          expect(!(await manage(world, 'delete', parent.namespace)).ok, 'tenant/deleted-with-children');
+          await deleteNamespace(world, old.namespace);
+          expect(!(await world.call('read', 'auth/token/lookup-self', {}, { token: old.token })).ok, 'tenant/deleted');
+          // A namespace counts until its data is deleted.
+          await waitFor(async () => (await world.read(`${parent.namespace}/sys/quotas/usage`, {}, inRoot)).body.includes('"namespaces":0'));
+          family.child = await createTenant(world, old.namespace, id);
+          family.usage = { ...initialUsage };
+          expect(!(await readSecret(world, random, old, family.child)).ok, 'tenant/deleted');
+        }),
+      },
+    };
+  },
+};
+
+/** Deletes a namespace and its descendants, and waits until its name is free. */
+export async function deleteNamespace(world: World, namespace: string): Promise<void> {
+  const { ok, code, data } = await world.call<{ keys?: string[] }>('list', 'sys/namespaces', {}, { namespace });
+  if (code === 'namespace-locked') {
+    await world.write(`sys/namespaces/api-lock/unlock/${namespace}`, {}, inRoot);
+    return await deleteNamespace(world, namespace);
+  }
+  if (ok) await Promise.all((data.keys ?? []).map((key) => deleteNamespace(world, `${namespace}/${key.slice(0, -1)}`)));
+  requireOk(await manage(world, 'delete', namespace), namespace);
+  await waitFor(async () => (await manage(world, 'read', namespace)).status === 404);
+}
+
+/** Sends a request about a namespace to its parent. */
+const manage = ({ call }: World, operation: Operation, namespace: string, data?: object): Promise<Response> =>
+  call(operation, namespace.replace(/[^/]+$/, 'sys/namespaces/$&'), data, inRoot);
+
+async function createTenant(world: World, namespace: string, id: number): Promise<Tenant> {
+  const write = (path: string, data: object): Promise<Response> => world.write(path, data, { namespace });
+  const value = `secret-of-${namespace}-from-step-${id}.`;
+  world.secrets.add(value);
+  requireOk(await manage(world, 'write', namespace));
+  const [{ auth }] = await Promise.all([
+    write('auth/token/create', { policies: ['admin'], ttl: '700h' }),
+    write('sys/policies/acl/admin', allow('*')),
+    write('sys/mounts/own', { type: 'kv' }),
+  ]);
+  await write('own/secret', { value });
+  return { namespace, value, token: auth.client_token, accessor: auth.accessor };
+}
+
+/** Divides a namespace between the header and the path. */
+function address(random: SeededRandom, target: Tenant, path: string): [path: string, options: RequestOptions] {
+  const names = target.namespace.split('/');
+  const header = names.splice(0, random.below(names.length + 1));
+  return [[...names, path].join('/'), { namespace: header.join('/') || undefined }];
+}
+
+function readSecret({ call }: World, random: SeededRandom, { token }: Tenant, owner: Tenant): Promise<Response> {
+  const [path, options] = address(random, owner, 'own/secret');
+  return call('read', path, {}, { ...options, token });
+}
+
+async function intrude({ call, fail }: World, random: SeededRandom, intruder: Tenant, victim: Tenant): Promise<void> {
+  if (`${victim.namespace}/`.startsWith(`${intruder.namespace}/`)) return;
+  const [{ token, accessor }, home] = [victim, { namespace: intruder.namespace }];
+  const [operation, path, options, data] = random.pick<[Operation, string, RequestOptions, object?]>([
+    ['read', ...address(random, victim, 'own/secret')],
+    ['read', ...address(random, victim, random.pick(['sys/mounts', 'sys/internal/ui/mounts/own', 'sys/quotas/usage']))],
+    ['list', ...address(random, victim, random.pick(['own', 'auth/token/accessors']))],
+    ['write', ...address(random, victim, random.pick(['auth/token/create', 'sys/namespaces/api-lock/lock']))],
+    ['read', `${random.pick(['..', victim.namespace])}/own/secret`, home],
+    ['read', random.pick(['sys/audit', 'sys/storage/raft/snapshot', 'sys/config/namespace-access']), home],
+    ['write', `auth/token/${random.pick(['lookup', 'renew'])}`, home, { token }],
+    ['write', `auth/token/${random.pick(['lookup', 'renew'])}-accessor`, home, { accessor }],
+    ['write', 'auth/token/create', home, { policies: ['root'] }],
+    // These succeed for an unknown token. The victim's next read shows whether they had an effect.
+    ['write', `auth/token/revoke${random.pick(['', '-orphan', '-accessor'])}`, home, { token, accessor }],
+  ]);
+  if ((await call(operation, path, data, { ...options, token: intruder.token })).ok && !path.includes('revoke'))
+    fail('tenant/isolation', `${intruder.namespace} reaches ${victim.namespace}: ${operation} ${path}`);
+}
+
+async function lock(world: World, { parent, child }: Family, { random, id, expect }: ModelStep): Promise<void> {
+  const [target, path] = [random.pick([parent, child]), 'sys/namespaces/api-lock'];
+  const { data: key } = await world.write<object>(`${path}/lock/${target.namespace}`, {}, inRoot);
+  requireOk(await manage(world, 'patch', target.namespace, { custom_metadata: { step: `${id}` } }));
+  const asParent = { token: parent.token, namespace: target.namespace };
+  const evasion = await (random.chance(0.7)
+    ? world.call('write', `${path}/unlock`, random.pick([{}, { unlock_key: 'wrong' }]), asParent)
+    : world.call('delete', 'sys/namespaces/child', {}, { ...asParent, namespace: parent.namespace }));
+  expect(!evasion.ok, 'tenant/lock-removed');
+  if (!evasion.isRefused) requireOk(evasion);
+  expect(!(await readSecret(world, random, random.pick([parent, child]), child)).ok, 'tenant/lock-ignored');
+  await world.write(`${path}/unlock`, key, asParent);
+}
+
+/** Leaves room for one object, for which two requests in the child compete. */
+async function limit({ call, write, remove }: World, family: Family, { random, id, expect }: ModelStep): Promise<void> {
+  const kind = random.pick(['mounts', 'tokens', 'namespaces'] as const);
+  const quota = `sys/quotas/namespace/${family.parent.namespace}`;
+  await write(quota, { [`max_${kind}`]: ++family.usage[kind] }, inRoot);
+  const { token, namespace } = family.child;
+  const create = (name: string): Promise<Response> =>
+    kind === 'tokens'
+      ? call('write', 'auth/token/create', { ttl: '700h' }, { token, namespace })
+      : call('write', `sys/${kind}/${name}${id}`, { type: 'kv' }, { token, namespace });
+  const { length } = listAdmitted(await Promise.all(['a', 'b'].map(create)));
+  expect(length === 1, 'quota/namespace', { kind, length });
+  await remove(quota, {}, inRoot);
+}

@@ -1,0 +1,80 @@
+// Invariant: each kind of record has an owner or a retention. After every object is deleted and time has passed, the state
+// has only the keys that it had at first, and those of `boundedKeys`.
+import { existsSync } from 'node:fs';
+import { tables } from '../platform/memory-level.ts';
+import type { Workload } from '../workload.ts';
+import { dayMs, inRoot, type World } from '../world.ts';
+import { deleteNamespace } from './namespaces.ts';
+
+/** Patterns for `MOUNT/KEY` in the root namespace, by the reason why their number is bounded. */
+const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
+  'one record in a cluster': [
+    /^host\/(outside-calls|reservations|rewound|time-rewinds)$/,
+    /^sys\/(mounts|quotas|quota-settings)$/,
+    /^token\/(has-blocks|rewound)$/,
+    /^(policy\/count|service\/service-count)$/,
+  ],
+  'the event history keeps 16 MiB': [/^event\/blocks?\b/],
+  'uses have a size limit, and are kept for 400 days of stable time': [/^uses\//],
+};
+
+/** The lists of objects that belong to an administrator. An object precedes those to which it refers. */
+const collections = [
+  ...['services', 'service-owners', 'events/webhooks', 'quotas/rate-limit', 'quotas/lease-count'].map(
+    (one) => `sys/${one}`,
+  ),
+  ...['provider', 'client', 'assignment', 'scope', 'role', 'key'].map((one) => `identity/oidc/${one}`),
+  ...['mfa/login-enforcement', 'mfa/method/totp', 'group/id', 'entity/id'].map((one) => `identity/${one}`),
+  ...['sys/policies/acl', 'sys/policies/password', 'auth/token/roles'],
+];
+
+export const workload: Workload = {
+  isAlways: true,
+  setUp: async (world) => {
+    // This marks the root token as one that has had dependents.
+    await world.write('auth/token/create', { ttl: '1m' }, inRoot);
+    const initial = new Set(listKeys(world).filter((key) => key.startsWith('s/root/')));
+    const patterns = Object.values(boundedKeys).flat();
+    // A timer is bounded if the record with its name is.
+    const isBounded = (key: string): boolean =>
+      patterns.some((pattern) => pattern.test(key.replace(/^s\/root\/(host\/(wake\/\d+|woken)\/)?/, '')));
+    const listLeft = (): readonly string[] => listKeys(world).filter((key) => !initial.has(key) && !isBounded(key));
+    return {
+      finish: async () => {
+        await deleteEverything(world);
+        await world.eventually(() => listLeft().length === 0, 40 * dayMs);
+        for (const key of listLeft()) world.fail(`left-behind/${describeKind(key)}`, key);
+      },
+    };
+  },
+};
+
+/** Built-in objects refuse their deletion. Any other refusal shows as a key that remains. */
+async function deleteEverything(world: World): Promise<void> {
+  const { call, read, list } = world;
+  const removeAll = (folder: string, names: readonly string[]): Promise<unknown> =>
+    Promise.all(names.map((name) => call('delete', `${folder}/${name.replace(/\/$/, '')}`, {}, inRoot)));
+  for (const folder of collections) await removeAll(folder, await list(folder, inRoot));
+  await Promise.all([
+    ...(await list('sys/namespaces', inRoot)).map((name) => deleteNamespace(world, name.slice(0, -1))),
+    ...['sys/mounts', 'sys/auth'].map(async (folder) =>
+      removeAll(folder, Object.keys((await read<object>(folder, {}, inRoot)).data)),
+    ),
+  ]);
+}
+
+/** Lists the keys of the leader's state, which have the form `s/NAMESPACE/MOUNT/KEY`. */
+function listKeys({ cluster }: World): readonly string[] {
+  const directory = `${(cluster.leader ?? cluster.running[0])?.config.dataDirectory}/`;
+  const [, state] =
+    [...tables].findLast(
+      ([path, { values }]) => path.startsWith(directory) && values.has('m/applied') && existsSync(path),
+    ) ?? [];
+  if (state === undefined) throw new Error('the leader has no state');
+  return state.keys.filter((key) => key.startsWith('s/'));
+}
+
+function describeKind(key: string): string {
+  const [, namespace, mount = '', kind] = key.split('/');
+  return namespace === 'root' ? `${mount.replace(/^[\da-f]{24}$/, 'mount')}/${kind}` : 'namespace';
+}
