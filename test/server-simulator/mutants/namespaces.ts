@@ -2,15 +2,23 @@ import type { ServerMutant } from '../mutant.ts';
 
 export const mutants: readonly ServerMutant[] = [
   {
-    name: 'token-leaves-namespace', invariant: 'tenant/isolation', workloads: ['namespaces'],
+    name: 'token-leaves-namespace',
+    invariant: 'tenant/isolation',
+    workloads: ['namespaces'],
     patches: [{ module: '/request/authenticate.ts', from: 'if (!isWithin(scope, home.id))', to: 'if (false)' }],
   },
   {
-    name: 'tenant-removes-lock', invariant: 'tenant/lock-removed', workloads: ['namespaces'],
-    patches: [{ module: '/lock-routes.ts', from: 'return grantor !== undefined &&', to: 'return grantor !== undefined ||' }],
+    name: 'tenant-removes-lock',
+    invariant: 'tenant/lock-removed',
+    workloads: ['namespaces'],
+    patches: [
+      { module: '/lock-routes.ts', from: 'return grantor !== undefined &&', to: 'return grantor !== undefined ||' },
+    ],
   },
   {
-    name: 'quota-omits-descendants', invariant: 'quota/namespace', workloads: ['namespaces'],
+    name: 'quota-omits-descendants',
+    invariant: 'quota/namespace',
+    workloads: ['namespaces'],
     patches: [{ module: '/namespace-usage.ts', from: '...(readNamespace(state, id)?.ancestorIds ?? []), ', to: '' }],
   },
 ];

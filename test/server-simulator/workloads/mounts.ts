@@ -2,7 +2,7 @@
 import type { Response } from '../client.ts';
 import { createModelPool, type ModelStep, waitFor } from '../model-pool.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, type Credential, requireOk, type World } from '../world.ts';
+import { anonymous, type Credential, minuteMs, type Revocation, requireOk, type World } from '../world.ts';
 
 export interface Mount {
   readonly type: keyof typeof items;
@@ -24,6 +24,8 @@ export const workload: Workload = {
     const onMount = createModelPool(world, (random, id) =>
       createMount(world, random.pick(['kv', 'pki', 'approle'] as const), `mount-${id}`),
     );
+    // A move only starts the revocation of the mount's leases.
+    const moves: Revocation[] = [];
     let hasEnabledMany = false;
     return {
       operations: {
@@ -32,14 +34,19 @@ export const workload: Workload = {
           await write(`${getSystemPath(mount)}/tune`, { max_lease_ttl: mount.maxTtlSeconds, default_lease_ttl: 0 });
           await checkSettings(world, mount, step);
         }),
-        move: onMount((mount, step) => move(world, mount, step)),
+        move: onMount(async (mount, step) => {
+          const revocation = await move(world, mount, step);
+          (mount.type === 'pki' ? moves : world.revocations).push(revocation);
+        }),
         moveIllegally: onMount(async ({ type, path }, { random, expect }) => {
           const otherClass = type === 'approle' ? 'misplaced' : 'auth/misplaced';
           const to = random.pick([`mounts-child/${path}`, `${path}/below`, 'sys/a', 'auth/token', otherClass]);
           expect(!(await call('write', 'sys/remount', { from: path, to })).ok, 'mount/illegal-move', to);
         }),
         replace: onMount(async (mount, { expect }) => {
-          await revokeIssued(world, mount, 'mount-disabled', () => remove(getSystemPath(mount)));
+          world.revocations.push(
+            await revokeIssued(world, mount, 'mount-disabled', () => remove(getSystemPath(mount))),
+          );
           await enable(world, mount);
           expect(!(await hasItem(world, mount)), 'mount/inherited-data');
           await fill(world, mount);
@@ -56,6 +63,12 @@ export const workload: Workload = {
           const paths = Array.from({ length: 12 }, (_, at) => `sys/mounts/many-${id}-${at}`);
           await Promise.all(paths.map((path) => call('write', path, { type: 'kv' })));
         },
+      },
+      check: async () => {
+        const kept = moves.splice(0).filter((one) => world.listRollbacks(one).length === 0);
+        const useAll = () => Promise.all(kept.flatMap(({ credentials }) => credentials.map(({ use }) => use())));
+        if (!(await world.eventually(async () => (await useAll()).every(({ ok }) => !ok), minuteMs)))
+          world.fail('revoked-works/mount-moved', 'a lease remains');
       },
     };
   },
@@ -104,25 +117,31 @@ async function checkSettings(world: World, mount: Mount, { expect }: ModelStep):
   expect((issued.auth ?? issued).lease_duration <= mount.maxTtlSeconds, 'mount/max-ttl');
 }
 
-async function move(world: World, mount: Mount, step: ModelStep): Promise<void> {
+async function move(world: World, mount: Mount, step: ModelStep): Promise<Revocation> {
   const old = { ...mount };
   mount.path = old.path.replace(/mount-.*/, `mount-moved/${step.id}`);
-  await revokeIssued(world, old, 'mount-moved', async () => {
+  const revocation = await revokeIssued(world, old, 'mount-moved', async () => {
     const { data } = await world.write<{ migration_id: string }>('sys/remount', { from: old.path, to: mount.path });
     step.expect((await hasItem(world, mount)) && !(await hasItem(world, old)), 'mount/moved-data');
     await waitFor(async () => (await world.read(`sys/remount/status/${data.migration_id}`)).body.includes('"success"'));
   });
   await checkSettings(world, mount, step);
-  if (step.random.chance(0.7)) return;
+  if (step.random.chance(0.7)) return revocation;
   await enable(world, old);
   step.expect(!(await hasItem(world, old)), 'mount/inherited-data');
+  return revocation;
 }
 
 /** Obtains one credential before `revoke` and one beside it. Neither may work afterwards. */
-async function revokeIssued(world: World, mount: Mount, kind: string, revoke: () => Promise<unknown>): Promise<void> {
-  if (mount.type === 'kv') return void (await revoke());
-  const [before, sentMs] = [await issue(world, mount), performance.now()];
-  const [, beside] = await Promise.all([revoke(), issue(world, mount)]);
+async function revokeIssued(
+  world: World,
+  mount: Mount,
+  kind: string,
+  revoke: () => Promise<unknown>,
+): Promise<Revocation> {
+  const obtain = async () => (mount.type === 'kv' ? [] : [await issue(world, mount)]);
+  const [before, sentMs] = [await obtain(), performance.now()];
+  const [, beside] = await Promise.all([revoke(), obtain()]);
   const toCredential = ({ auth, lease_id }: Response): Credential => ({
     kind: mount.type,
     sources: [mount.path],
@@ -131,6 +150,6 @@ async function revokeIssued(world: World, mount: Mount, kind: string, revoke: ()
         ? world.call('write', 'sys/leases/lookup', { lease_id })
         : world.call('read', 'auth/token/lookup-self', {}, { token: auth.client_token }),
   });
-  const credentials = [before, beside].filter(({ ok }) => ok).map(toCredential);
-  world.revocations.push({ kind, survivesRestore: false, credentials, sentMs, receivedMs: performance.now() });
+  const credentials = [...before, ...beside].filter(({ ok }) => ok).map(toCredential);
+  return { kind, survivesRestore: false, credentials, sentMs, receivedMs: performance.now() };
 }

@@ -56,7 +56,9 @@ export const workload: Workload = {
           await deleteNamespace(world, old.namespace);
           expect(!(await world.call('read', 'auth/token/lookup-self', {}, { token: old.token })).ok, 'tenant/deleted');
           // A namespace counts until its data is deleted.
-          await waitFor(async () => (await world.read(`${parent.namespace}/sys/quotas/usage`, {}, inRoot)).body.includes('"namespaces":0'));
+          await waitFor(async () =>
+            (await world.read(`${parent.namespace}/sys/quotas/usage`, {}, inRoot)).body.includes('"namespaces":0'),
+          );
           family.child = await createTenant(world, old.namespace, id);
           family.usage = { ...initialUsage };
           expect(!(await readSecret(world, random, old, family.child)).ok, 'tenant/deleted');
