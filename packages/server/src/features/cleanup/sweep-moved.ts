@@ -18,13 +18,16 @@ type Step = CleanupBatch & { readonly next: string };
  * Builds the next batch of cleanup facts for a mount that moved to a new path. The facts revoke the tokens and leases
  * issued under the old path. The last batch marks the move as complete.
  *
- * @param after - Storage key at which the previous batch stopped.
+ * @param cursor - The previous batch's `next`: the ID of its move, followed by the storage key at which it stopped.
  */
-export async function sweepRemountedLeases(runtime: StateReader, scope: Scope, after: string): Promise<Step> {
+export async function sweepRemountedLeases(runtime: StateReader, scope: Scope, cursor: string): Promise<Step> {
   const moved = readMountTable(runtime.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
+  // Another move may have started since the previous batch.
+  const after = cursor.startsWith(moved.migration) ? cursor.slice(moved.migration.length) : '';
   const sweep = after.startsWith(leasePrefix) ? sweepOldPathLeases : sweepOldPathTokens;
-  return await fitBatch(keysPerExpirySweepMax, (limit) => sweep(runtime, moved, after, limit));
+  const step = await fitBatch(keysPerExpirySweepMax, (limit) => sweep(runtime, moved, after, limit));
+  return { ...step, next: step.next === '' ? '' : moved.migration + step.next };
 }
 
 async function sweepOldPathTokens(
