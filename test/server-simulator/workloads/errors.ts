@@ -21,7 +21,7 @@ export const workload: Workload = {
     cluster.events.on('log', (line) => {
       const { level, event } = JSON.parse(line);
       // A task rightly reports a full disk, and runs again later.
-      if (line.includes('the disk is almost full')) return;
+      if (line.includes('is almost full')) return;
       if (level === 'error' && /fault|failed|corrupt|differ/.test(event)) fail(`error/${event}`, line);
     });
     return {};

@@ -21,7 +21,9 @@ const collections = [
   ),
   ...['provider', 'client', 'assignment', 'scope', 'role', 'key'].map((one) => `identity/oidc/${one}`),
   ...['mfa/login-enforcement', 'mfa/method/totp', 'group/id', 'entity/id'].map((one) => `identity/${one}`),
-  ...['sys/policies/acl', 'sys/policies/password', 'auth/token/roles'],
+  'sys/policies/acl',
+  'sys/policies/password',
+  'auth/token/roles',
 ];
 
 export const workload: Workload = {
