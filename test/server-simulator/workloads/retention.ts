@@ -10,6 +10,8 @@ import { deleteNamespace } from './namespaces.ts';
 const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
   'one record in a cluster': [/^[a-z]+\/[a-z-]+$/, /^sys\/cluster\/[a-z-]+$/],
   'one record for each node': [/^audit\/heads\//],
+  'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-item|-scan)?)\//],
+  'a retirement is kept for 32 days of stable time, which a skip does not advance': [/^token\/retirement(-expiry)?\//],
   'the event history keeps 16 MiB': [/^event\/block\//],
   'uses have a size limit, and are kept for 400 days of stable time': [/^uses\//],
 };
