@@ -12,6 +12,9 @@ const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
   'one record for each node': [/^audit\/heads\//],
   'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-item|-scan)?)\//],
   'a retirement is kept for 32 days of stable time, which a skip does not advance': [/^token\/retirement(-expiry)?\//],
+  'the built-in OIDC objects, and one list for each kind': [/^identity\/(oidc-names\/|oidc-\w+\/(default|allow_all)$)/],
+  "one record for each administrator's edit of a derived object": [/^service\/edits\//],
+  'a cluster keeps 128 invitations': [/^sys\/cluster\/invite\//],
   'the event history keeps 16 MiB': [/^event\/block\//],
   'uses have a size limit, and are kept for 400 days of stable time': [/^uses\//],
 };
@@ -26,6 +29,7 @@ const collections = [
   'sys/policies/acl',
   'sys/policies/password',
   'auth/token/roles',
+  'cubbyhole',
 ];
 
 export const workload: Workload = {
