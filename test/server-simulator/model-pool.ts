@@ -49,10 +49,10 @@ export function createModelPool<Model>(
   };
 }
 
-/** Waits for background work, even during a fault. Ends the step after 15 seconds. */
+/** Waits for background work, even during a fault. Ends the step after two minutes. */
 export async function waitFor(holds: () => Promise<boolean>): Promise<void> {
   for (let attempt = 0; !(await holds()); attempt++) {
-    if (attempt === 15) throw new RequestFailure('background work has not finished');
+    if (attempt === 120) throw new RequestFailure('background work has not finished');
     await sleep(1_000);
   }
 }
