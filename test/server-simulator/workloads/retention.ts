@@ -9,7 +9,7 @@ import { deleteNamespace } from './namespaces.ts';
 /** Patterns for `MOUNT/KEY` in the root namespace, by the reason why their number is bounded. */
 const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
   'one record in a cluster': [/^[a-z]+\/[a-z-]+$/, /^sys\/cluster\/[a-z-]+$/],
-  'one record for each node': [/^audit\/heads\//],
+  'one record for each node': [/^audit\/heads\//, /^sys\/cluster\/intent\//],
   'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-item|-scan)?)\//],
   'a retirement is kept for 32 days of stable time, which a skip does not advance': [/^token\/retirement(-expiry)?\//],
   'the built-in OIDC objects, and one list for each kind': [/^identity\/(oidc-names\/|oidc-\w+\/(default|allow_all)$)/],
