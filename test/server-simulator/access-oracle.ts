@@ -57,7 +57,7 @@ export class CredentialModel {
   /** @param listOutcomes - Lists whether the request may succeed, fail or do either if the credential is valid. */
   async use<Data>(
     send: Send<Data>,
-    listOutcomes = (_: Interval): readonly boolean[] => [true],
+    listOutcomes: (request: Interval) => readonly boolean[] = () => [true],
   ): Promise<Response<Data>> {
     const sent = getMoment(this.#world);
     this.#attempts++;

@@ -2,7 +2,7 @@
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { CredentialModel, startSequence } from '../access-oracle.ts';
-import type { Interval } from '../client.ts';
+import type { Interval, Response } from '../client.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
 import { Register } from '../register.ts';
 import type { Operations, Workload } from '../workload.ts';
@@ -49,9 +49,11 @@ export const workload: Workload = {
     };
     for (const person of people) await logIn(person, []);
     for (const name of policies) await writePolicy(world, model, random, name);
+    const changes = changeDirectory(world, directory);
+    await Promise.allSettled([1, 2, 3].flatMap((id) => Object.values(changes).map((change) => change(random, id))));
     return {
       operations: {
-        ...changeDirectory(world, directory),
+        ...changes,
         logIn: (random) => logIn(random.pick(people), random.pick([[], ['staff']])),
         request: (random) =>
           Promise.all(paths.map((path) => request(random.pick(people), path, random.pick(['read', 'update'])))),
@@ -65,20 +67,7 @@ export const workload: Workload = {
           );
           await logIn(person, random.pick([[], ['staff']]));
         }
-        for (const path of paths) {
-          const { items } = (await world.read<PathReport>('sys/access/path', { path: `folders/${path}` })).data.can;
-          for (const person of people) {
-            const grants = items.filter(({ principal }) => principal.path.endsWith(person.id));
-            // A grant for the login's role replaces the grant for the entity alone.
-            const grant = grants.find(({ conditions }) => conditions.includes('login')) ?? grants[0];
-            const isListed = grant?.capabilities.includes('read') === true;
-            if ((await request(person, path, 'read')).status === (isListed ? 403 : 200))
-              world.fail(
-                `access-report/${isListed ? 'adds' : 'omits'}`,
-                `${person.name} ${path} ${JSON.stringify(grants)}`,
-              );
-          }
-        }
+        await checkReports(world, people, (person, path) => request(person, path, 'read'));
       },
       finish: async () => {
         for (const path of ['identity/entity/name', 'identity/group/name', 'sys/policies/acl'])
@@ -88,6 +77,22 @@ export const workload: Workload = {
     };
   },
 };
+
+type Read = (person: Person, path: string) => Promise<Response>;
+
+async function checkReports(world: World, people: readonly Person[], read: Read): Promise<void> {
+  for (const path of paths) {
+    const { items } = (await world.read<PathReport>('sys/access/path', { path: `folders/${path}` })).data.can;
+    for (const person of people) {
+      const grants = items.filter(({ principal }) => principal.path.endsWith(person.id));
+      // A grant for the login's role replaces the grant for the entity alone.
+      const grant = grants.find(({ conditions }) => conditions.includes('login')) ?? grants[0];
+      const isListed = grant?.capabilities.includes('read') === true;
+      if ((await read(person, path)).status === (isListed ? 403 : 200))
+        world.fail(`access-report/${isListed ? 'adds' : 'omits'}`, `${person.name} ${path} ${JSON.stringify(grants)}`);
+    }
+  }
+}
 
 async function createObject({ write }: World, kind: string, body: object): Promise<string> {
   return (await write<{ id: string }>(`identity/${kind}`, body)).data.id;
@@ -179,7 +184,7 @@ function listOutcomes(model: Model, request: Interval, decide: (get: Get) => boo
   return [...outcomes];
 }
 
-/** Gives a new entity access through a group, and then merges or deletes one of the objects in between. */
+/** Gives a new entity access through nested groups, and then merges or deletes one of the objects in between. */
 async function moveAccess(
   world: World,
   { logIn, accessor }: Directory,
@@ -190,7 +195,8 @@ async function moveAccess(
   const [id, other] = await Promise.all([name, `${name}b`].map((one) => createObject(world, 'entity', { name: one })));
   const aliases = random.pick(['alias', 'entity-alias']);
   const alias = await createObject(world, aliases, { name, canonical_id: id, mount_accessor: accessor });
-  const group = await createObject(world, 'group', { name, policies: 'folders-fixed', member_entity_ids: id });
+  const group = await createObject(world, 'group', { name, member_entity_ids: id });
+  await createObject(world, 'group', { name: `${name}b`, policies: 'folders-fixed', member_group_ids: group });
   const getToken = async () => requireOk(await logIn(name)).auth.client_token;
   const use = (token: string) => call('read', 'sys/mounts/folders/tune', {}, { token });
   const merge = () => call('write', 'identity/entity/merge', { from_entity_ids: id, to_entity_id: other });

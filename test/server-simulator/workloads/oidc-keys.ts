@@ -9,7 +9,7 @@ import { checkJwt, createJwtLogin } from '../jwt.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, inRoot, minuteMs, requireOk } from '../world.ts';
 
-const [oidc, names] = ['identity/oidc', ['keys-a', 'keys-b', 'keys-c']];
+const [oidc, names] = ['identity/oidc', ['keys-a', 'keys-b', 'keys-c', 'keys-d', 'keys-e']];
 const settings = { algorithm: 'ES256', allowed_client_ids: '*', rotation_period: '1m', verification_ttl: '3m' };
 const changes = [{ rotation_period: '1m' }, { rotation_period: '5m' }, { algorithm: 'ES256' }, { algorithm: 'EdDSA' }];
 
@@ -33,6 +33,8 @@ export const workload: Workload = {
         rotateKey: (random) => write(`${oidc}/key/${random.pick(names)}/rotate`),
         verifyToken: async (random) => {
           const [expect, name, client_id] = [startSequence(world, 180), random.pick(names), random.pick(names)];
+          // A rotation that began before a suspend would date the key's expiry too early. This write makes it conflict.
+          await write(`${oidc}/key/${name}`);
           const { sub, token } = await sign(name);
           await write(`${oidc}/key/${name}${random.pick(['', '/rotate'])}`, random.pick(changes));
           const jwks = await expect('jwks', true, read(`${oidc}/.well-known/keys`, {}, anonymous));

@@ -68,14 +68,15 @@ export const workload: Workload = {
       }
     };
     const pick: PickToken = async (random) => {
-      if (random.chance(0.4)) await create(random);
+      const isNew = random.chance(0.5);
+      if (isNew) tokens.push(await createToken(world, random.pick(variants)));
       const serviceTokens = tokens.filter(({ accessor }) => accessor !== '');
-      return pickRecent(random, serviceTokens);
+      return pickRecent(random, serviceTokens.slice(isNew ? -1 : 0));
     };
     return {
       operations: {
         create,
-        use: () => Promise.all(tokens.slice(-5).map(lookUp)),
+        use: () => Promise.all(tokens.slice(-8).map(lookUp)),
         ...useTokens(world, pick),
         ...revokeTokens(world, tokens, pick),
       },
@@ -131,7 +132,7 @@ function useTokens({ call, fail, secrets }: World, pick: PickToken): Operations 
       const value = `cubbyhole-value-${id}`;
       secrets.add(value);
       if (random.chance(0.6)) await cubbyhole.write(value, () => send('write', { value }));
-      if (random.chance(0.2)) await cubbyhole.write('', () => send('delete'));
+      if (random.chance(0.4)) await cubbyhole.write('', () => send('delete'));
       const response = await send('read');
       const found = response.status === 404 ? '' : requireOk(response).data.value;
       if (!cubbyhole.listPossible(response).includes(found)) fail('lost-write/cubbyhole', `read "${found}"`);
