@@ -6,7 +6,7 @@ type Row = readonly [name: string, workload: string, invariant: string, module: 
 const rows: readonly Row[] = [
   ['child-token-is-orphan', 'tokens', 'wrongly-allowed/token/ancestor', '/create-token.ts', 'if (isOrphan)', 'if (true)'],
   ['renewal-ignores-age', 'tokens', 'wrongly-allowed/token/renewal', '/renew-token.ts', 'call.now - token.createdMs', '0'],
-  ['renewal-not-stored', 'tokens', 'wrongly-denied/token', '/token/apply.ts', '{ ...record, ...renewed }', 'record'],
+  ['renewal-not-stored', 'tokens', 'wrongly-allowed/token/expired', '/token/apply.ts', '{ ...record, ...renewed }', 'record'],
   ['child-gains-policy', 'tokens', 'wrongly-allowed/token/forbidden', '/token-policies.ts', 'requested.every(', 'requested.some('],
   ['cubbyhole-keeps-deleted', 'tokens', 'lost-write/cubbyhole', '/cubbyhole/engine.ts', 'state.delete(cubbyholePrefix(fact.tokenId) + fact.path);', ''],
   ['rewrap-keeps-token', 'wrapping', 'wrongly-allowed/wrapping/used-up', '/wrapping-routes.ts', '...unwrap(response),', '...unwrap(response), facts: [],'],
