@@ -176,7 +176,7 @@ export class SimulatedCluster {
       if (!(error instanceof LockstepError)) throw error;
       log.warn('not-joined', { reason: error.message });
       machine.needsInvitation = true;
-      return void this.#kill(machine);
+      return this.#kill(machine);
     }
     await finishPromotion(machine.config, log, system.wallMs());
     const restart = (): void =>

@@ -1,4 +1,5 @@
 import type { Interval, Response } from './client.ts';
+import { sleep } from './platform/virtual-time.ts';
 import { requireOk, type World } from './world.ts';
 
 /**
@@ -24,6 +25,8 @@ export class Register<Value> {
     const response = await send();
     if (response.isRefused) this.#writes.delete(write);
     write.receivedMs = requireOk(response).receivedMs;
+    // A request that is sent at the instant of the response would count as concurrent.
+    await sleep(0.001);
     return response;
   }
 

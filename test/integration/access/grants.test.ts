@@ -20,7 +20,7 @@ beforeAll(async () => {
   root = new Session(node, node.rootToken);
   const observer = observeHost();
   await mountEveryEngine(node);
-  runtime = observer.context.runtime();
+  runtime = observer.runtime();
 });
 afterAll(() => node.close());
 

@@ -2,7 +2,6 @@
 import type { SeededRandom } from '../../simulator/random.ts';
 import { type CredentialLimits, CredentialModel } from '../access-oracle.ts';
 import type { Response } from '../client.ts';
-import { sleep } from '../platform/virtual-time.ts';
 import { Register } from '../register.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { pickRecent, requireOk, type World } from '../world.ts';
@@ -132,10 +131,7 @@ function useTokens({ call, fail, secrets }: World, pick: PickToken): Operations 
       const value = `cubbyhole-value-${id}`;
       secrets.add(value);
       if (random.chance(0.6)) await cubbyhole.write(value, () => send('write', { value }));
-      // A register treats requests that meet at one instant as concurrent.
-      await sleep(1);
       if (random.chance(0.4)) await cubbyhole.write('', () => send('delete'));
-      await sleep(1);
       const response = await send('read');
       const found = response.status === 404 ? '' : requireOk(response).data.value;
       if (!cubbyhole.listPossible(response).includes(found)) fail('lost-write/cubbyhole', `read "${found}"`);

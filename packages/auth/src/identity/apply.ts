@@ -34,11 +34,9 @@ import { applyMfaFact } from './mfa/apply.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { applyProviderFact, removeSubject } from './provider/apply.ts';
 
-export function applyIdentityFact(
-  state: WritableState,
-  fact: IdentityFact,
-  at: { readonly timeMs: number },
-): JsonObject | undefined {
+type EntryTime = { readonly timeMs: number };
+
+export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: EntryTime): JsonObject | undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);

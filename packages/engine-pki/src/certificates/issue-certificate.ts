@@ -28,7 +28,7 @@ import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/n
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { formatIssuance } from './reply-format.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
-import { withServiceRetention } from '../tidy/service-certificates.ts';
+import { withServiceRetention } from './service-retention.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';

@@ -7,16 +7,6 @@ import { computeCutoffs } from './expired.ts';
 import { defaultTidyOptions } from './tidy-fields.ts';
 import { getAutoTidySettings } from './tidy.ts';
 
-/** Adds the timer to an issuance if a service uses its derived role. An ordinary role may have a similar name. */
-export function withServiceRetention({ caller }: Call, issuance: Decision<PkiFact>): Decision<PkiFact> {
-  const { facts = [] } = issuance;
-  const [fact] = facts;
-  if (fact?.type !== 'certificateIssued' || !fact.role.startsWith('service-')) return issuance;
-  if (caller?.policies.includes(fact.role.replace('service-', 'service/')) !== true) return issuance;
-  const untilMs = 1_000 * (fact.notAfterSeconds + defaultTidyOptions.safetySeconds + 1);
-  return { ...issuance, facts: [...facts, { type: 'certificateRetained', serial: fact.serial, untilMs }] };
-}
-
 /** Deletes the certificate with the storage key `key` if auto-tidy's safety buffers allow it, or sets its timer again. */
 export function expireServiceCertificate(call: Call, key: string): Decision<PkiFact> {
   const stored = call.state.get(key);
