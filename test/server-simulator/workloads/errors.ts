@@ -20,8 +20,9 @@ export const workload: Workload = {
     });
     cluster.events.on('log', (line) => {
       const { level, event } = JSON.parse(line);
-      // A task rightly reports a full disk, and runs again later.
-      if (line.includes('is almost full')) return;
+      // A task rightly reports a full disk, or a leader that holds writes back for a restore, and runs again later.
+      if (/is almost full|not enough disk space/.test(line)) return;
+      if (line.includes('write queue is full') && world.rollbacks.some(({ endMs }) => endMs === Infinity)) return;
       if (level === 'error' && /fault|failed|corrupt|differ/.test(event)) fail(`error/${event}`, line);
     });
     return {};
