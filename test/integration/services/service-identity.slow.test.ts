@@ -281,3 +281,16 @@ test("a service's token is refused after its subject is merged into a disabled e
   await admin.write('identity/entity/merge', { from_entity_ids: [subject], to_entity_id: target });
   expect(await service.status('GET', path)).toBe(403);
 });
+
+test('the SVID of a service that a restore has lost logs in to no other role', async () => {
+  const { admin, team } = await createShop();
+  await team.write('sys/services/shop-cart', onHosts);
+  await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
+  const host = await logInAsHost(admin, 'web');
+  const operator = new Client({ node });
+  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  await team.write(path, onHosts);
+  const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', mint);
+  await operator.ask('sys/storage/raft/snapshot', bytes);
+  expect(await admin.as('').status('POST', 'auth/spiffe/login', { role: 'all', jwt })).toBe(403);
+});

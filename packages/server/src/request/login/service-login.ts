@@ -18,7 +18,13 @@ import { readServiceRecord } from '../../apply/services/records.ts';
 import { readIdentity } from '../authenticate.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
-import { findServiceRetirement, isNameReserved, listServiceLinks, resolveServiceLinks } from '../service-links.ts';
+import {
+  deriveServicePrincipal,
+  findServiceRetirement,
+  isNameReserved,
+  listServiceLinks,
+  resolveServiceLinks,
+} from '../service-links.ts';
 import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -76,7 +82,10 @@ function findLoginService(runtime: Reader, call: Call, grant: LoginGrant): Servi
   return service?.loginMount === call.mount.id ? service : undefined;
 }
 
-/** Finds the current or recently deleted service with a SPIFFE ID. An SVID's link to its ID names the minting namespace. */
+/**
+ * Finds the services with an SVID's SPIFFE ID. The SVID's link to its ID names the minting namespace. Its link to a service
+ * counts even if a restore has lost the service. An SVID that is older than the service has no such link.
+ */
 function listSvidServices(
   runtime: Reader,
   call: Call,
@@ -89,8 +98,11 @@ function listSvidServices(
     const namespace = parsePrincipal(principal, 'login')?.namespace;
     if (namespace === undefined || principal !== derivePrincipal(namespace, 'login', id)) return [];
     const state = runtime.state(getNamespaceMounts(namespace).service);
+    const service = deriveServicePrincipal(namespace, name);
     const isTaken =
-      readServiceRecord(state, name) !== undefined || isNameReserved(runtime, namespace, name, getLogTimeMs(call));
+      provenance.some((link) => link.principal === service) ||
+      readServiceRecord(state, name) !== undefined ||
+      isNameReserved(runtime, namespace, name, getLogTimeMs(call));
     return isTaken ? { namespace, name } : [];
   });
 }
