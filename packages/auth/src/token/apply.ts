@@ -108,7 +108,7 @@ function issue(state: WritableState, record: TokenRecord): JsonObject {
   state.put(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
   if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
   index(state, record);
-  if (record.namespace !== '') countChild(state, record.parentId);
+  countChild(state, record);
   return { issuedTokenId: record.id, accessor: record.accessor };
 }
 
@@ -119,19 +119,22 @@ function index(state: WritableState, { id, parentId, loginMount }: TokenRecord):
   state.put(tokenHasDependentsStorageKey(parentId), emptyValue);
 }
 
-function countChild(state: WritableState, parentId: string): void {
-  if (parentId === '' || (readUnrevokedRecord(state, parentId)?.namespace ?? '') === '') return;
-  state.put(childCountKey(parentId), encodeCounter(readCounter(state.get(childCountKey(parentId))) + 1));
+function countChild(state: WritableState, { parentId, parentAccessor }: TokenRecord): void {
+  if (parentId === '') return;
+  const key = childCountKey(parentAccessor);
+  state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 
 /** Deletes the parent's tombstone together with its last child. */
-function uncountChild(state: WritableState, parentId: string): void {
-  const key = childCountKey(parentId);
+function uncountChild(state: WritableState, { parentId, parentAccessor }: TokenRecord): void {
+  if (parentId === '') return;
+  const key = childCountKey(parentAccessor);
   const count = readCounter(state.get(key));
   if (count > 1) state.put(key, encodeCounter(count - 1));
   if (count !== 1) return;
   state.delete(key);
-  if (readUnrevokedRecord(state, parentId) === undefined) state.delete(tokenStorageKey(parentId));
+  const parent = readRecord(state, parentId);
+  if (parent?.isReleased === true && parent.accessor === parentAccessor) state.delete(tokenStorageKey(parentId));
 }
 
 function countLogin(state: WritableState, { id, loginMount, role }: TokenCounted): undefined {
@@ -170,17 +173,12 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.loginMount !== '') uncountLogin(state, record.id);
   unindex(state, record, revoked);
+  uncountChild(state, record);
   // `revoke-orphan` must keep the token's descendants valid, but deleting the token's record would invalidate them.
-  // Replace the record with a tombstone instead. In the root namespace it is permanent. Elsewhere it lasts only as long as
-  // a child, so that the token quota bounds tombstones and the namespace's deletion removes them.
-  const isTenant = record.namespace !== '';
-  if (isTenant) uncountChild(state, record.parentId);
-  if (revoked.orphansChildren && (!isTenant || state.get(childCountKey(record.id)) !== undefined)) {
+  // A tombstone replaces the record until the last child is revoked. As in Vault, batch children end with their parent.
+  if (revoked.orphansChildren && state.get(childCountKey(record.accessor)) !== undefined)
     state.put(tokenStorageKey(record.id), encodeTokenRecord(buildTokenTombstone(record)));
-    return;
-  }
-  state.delete(tokenStorageKey(record.id));
-  if (isTenant) state.delete(childCountKey(record.id));
+  else state.delete(tokenStorageKey(record.id));
 }
 
 function unindex(
@@ -204,8 +202,12 @@ function consumeUse(state: WritableState, id: string): undefined {
   state.put(key, encodeCounter(readCounter(state.get(key)) + 1));
 }
 
-function readUnrevokedRecord(state: WritableState, id: string): TokenRecord | undefined {
+function readRecord(state: WritableState, id: string): TokenRecord | undefined {
   const stored = state.get(tokenStorageKey(id));
-  const record = stored === undefined ? undefined : decodeTokenRecord(stored);
+  return stored === undefined ? undefined : decodeTokenRecord(stored);
+}
+
+function readUnrevokedRecord(state: WritableState, id: string): TokenRecord | undefined {
+  const record = readRecord(state, id);
   return record?.isReleased === true ? undefined : record;
 }

@@ -560,6 +560,33 @@ describe('revoke', () => {
     expect(store.find(grandchild)).toBeUndefined();
   });
 
+  it.each([0, 2])('revoke-orphan leaves no record after the last of %i children', async (count) => {
+    const store = new TokenFixture();
+    const listKeys = () =>
+      Promise.all(['token/', 'child'].map((prefix) => store.harness.state.readable.keys({ prefix, limit: 9 })));
+    const before = await listKeys();
+    const tokens = [(await store.create(store.root)).clientToken];
+    while (tokens.length <= count) tokens.push((await store.create(tokens[0] ?? '')).clientToken);
+    for (const token of tokens) {
+      expect(store.find(token)).toBeDefined();
+      await store.requestAs(store.root, 'write', 'revoke-orphan', { token });
+    }
+    expect(await listKeys()).toEqual(before);
+  });
+
+  it('revoke-orphan does not count the children of an earlier token with the same ID', async () => {
+    const store = new TokenFixture();
+    const createChild = async (revocation: string): Promise<string> => {
+      await store.create(store.root, { id: 'chosen', policies: ['web'] });
+      const { clientToken } = await store.create('chosen');
+      await store.requestAs(store.root, 'write', revocation, { token: 'chosen' });
+      return clientToken;
+    };
+    const [earlier, later] = [await createChild('revoke'), await createChild('revoke-orphan')];
+    await store.requestAs(store.root, 'write', 'revoke', { token: earlier });
+    expect(store.find(later)).toBeDefined();
+  });
+
   it("reusing a custom ID does not revive the earlier token's children", async () => {
     const store = new TokenFixture();
     await store.create(store.root, { id: 'chosen', policies: ['web'] });

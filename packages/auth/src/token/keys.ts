@@ -42,9 +42,9 @@ export function childTokensPrefix(parentId: string): string {
   return `child/${parentId}/`;
 }
 
-/** Returns the key of the counter of a token's stored children. Only tokens outside the root namespace have one. */
-export function childCountKey(parentId: string): string {
-  return `child-count/${parentId}`;
+/** Returns the key of the counter of a token's stored children. Unlike a custom ID, an accessor is never reused. */
+export function childCountKey(parentAccessor: string): string {
+  return `child-count/${parentAccessor}`;
 }
 
 /** Returns the index prefix of the tokens issued by an auth mount. Values are empty. */
