@@ -134,7 +134,7 @@ function revocationRoutes(runtime: EngineRunner, onPrefixRevoked: PrefixRevocati
           `${name}/:prefix*/`,
         ]),
         summary: isForced
-          ? 'Delete all leases under a prefix without revoking their credentials'
+          ? 'Revoke all leases under a prefix, and delete those whose revocation fails'
           : 'Revoke all leases under a prefix',
         isPriority: true,
         lockExemption: 'revocation',

@@ -1,4 +1,4 @@
-import type { Reply } from '@lockstep/contract/engine';
+import type { Call, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
@@ -7,6 +7,7 @@ import { MountId } from '@lockstep/contract/ids';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner, LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
+import { RevocationAttempts } from './revocation-attempts.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../request/scope.ts';
@@ -45,13 +46,13 @@ export async function revokeLease(
 }
 
 /**
- * Revokes all leases and tokens under a prefix, in batches. `isForced` deletes the leases without revoking their
- * credentials.
+ * Revokes all leases and tokens under a prefix, in batches. `isForced` deletes a lease even if its credential cannot
+ * be revoked.
  */
 export async function revokeLeasesByPrefix(
   runtime: EngineRunner,
   options: {
-    readonly call: LeaseCall;
+    readonly call: Call;
     readonly prefix: string;
     readonly isForced: boolean;
     readonly isSync: boolean;
@@ -65,16 +66,39 @@ export async function revokeLeasesByPrefix(
   const revoke = async (id: string): Promise<void> => {
     warnings.push(...((await revokeLease(runtime, { ...options, id })).warnings ?? []));
   };
-  if (options.isForced && readLease(runtime.state(mount), options.prefix) !== undefined)
-    await record(runtime, mount, 'leasesDeleted', [options.prefix]);
-  else await revoke(options.prefix);
+  const isLeaseId = readLease(runtime.state(mount), options.prefix) !== undefined;
+  if (!options.isForced || !isLeaseId) await revoke(options.prefix);
   await revokeTokensByPrefix(runtime, prefix, options.call);
+  if (options.isForced) return await forceRevocations(runtime, options.call, prefix, isLeaseId ? [options.prefix] : []);
   // Mark all leases for revocation first, so that one unreachable database does not leave the remaining leases valid.
   for await (const ids of leasePages(runtime, prefix, options.call))
-    await record(runtime, mount, options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids);
-  if (options.isSync && !options.isForced)
+    await record(runtime, mount, 'leaseRevocationsStarted', ids);
+  if (options.isSync)
     for await (const ids of leasePages(runtime, prefix, options.call)) for (const id of ids) await revoke(id);
   return warnings.length === 0 ? {} : { warnings: warnings.slice(0, 1) };
+}
+
+/** Tries to revoke `leaseIds` and the leases under `prefix`, and deletes those that remain. */
+async function forceRevocations(
+  runtime: EngineRunner,
+  call: Call,
+  prefix: string,
+  leaseIds: readonly string[],
+): Promise<Reply> {
+  const mount = getCallScope(call).mounts.lease;
+  const attempts = new RevocationAttempts(runtime, call);
+  const force = async (ids: readonly string[]): Promise<number> => {
+    // The mark stops a concurrent request from renewing or returning the credential.
+    await record(runtime, mount, 'leaseRevocationsStarted', ids);
+    const remaining = await attempts.revoke(ids);
+    await record(runtime, mount, 'leasesDeleted', remaining);
+    return remaining.length;
+  };
+  let count = await force(leaseIds);
+  for await (const ids of leasePages(runtime, prefix, call)) count += await force(ids);
+  if (count === 0) return {};
+  const reason = areRequestedCallsAllowed(runtime) ? 'revocation failed or timed out' : 'external calls are paused';
+  return { warnings: [`${reason}; deleted leases whose credentials may still be valid: ${count}`] };
 }
 
 /**
