@@ -3,6 +3,7 @@ import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import {
+  controlEntryBytesMax,
   entryPlaintextBytesMax,
   queuedProposalBytesMax,
   pendingForwardedProposalsMax,
@@ -100,7 +101,7 @@ export class ProposalQueue {
    */
   appendControl(data: Uint8Array, done: (response: LeaderResponse) => void): void {
     const refuse = (reason: LeaderRefusalReason, text: string): void => done({ kind: 'refused', reason, text });
-    if (data.length > transactionBytesMax) return refuse('too-large', 'a control entry is too large');
+    if (data.length > controlEntryBytesMax) return refuse('too-large', 'a control entry is too large');
     if (this.#options.disk.isExhausted) return refuse('disk-full', 'the disk of the leader is full');
     const proposed = this.#options.core.propose([data], 'control');
     this.#options.wake();
