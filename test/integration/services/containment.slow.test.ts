@@ -1,6 +1,7 @@
 // What a containment does to the services that its principal placed or changed.
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import type { PrincipalReport } from '@lockstep/contract/access-reports';
 import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -440,3 +441,22 @@ test('a restore brings a deleted service on Kubernetes back as suspended', async
   await expect(operator.obtain('auth/kubernetes/login', login)).rejects.toThrow(denied);
   expect((await operator.waitForScan(id)).suspended_services).toEqual([name]);
 });
+
+test.for(['entity', 'login'])(
+  'a deleted service can be contained by its %s, which lists what it read',
+  async (kind) => {
+    const { admin, ann, operator } = await createShop();
+    await ann.write(path, orders);
+    const service = await logInAsJob(admin, name);
+    const entityId = await service.read('data.entity_id', 'auth/token/lookup-self');
+    const principal = kind === 'entity' ? String(entityId) : `jwt/lockstep-service:${name}`;
+    expect(await canRead(service)).toBe(true);
+    // A dry run stores the pending uses.
+    await operator.ask('sys/containment/contain', { principal, dry_run: true });
+    await service.write('auth/token/revoke-self', {});
+    await ann.send('DELETE', path);
+    const { did } = await operator.ask<PrincipalReport>('sys/access/principal', { name: principal });
+    expect(did.items).toContainEqual(expect.objectContaining({ path: secret }));
+    expect((await operator.contain(principal)).replace.items).toMatchObject([{ path: secret, is_certain: true }]);
+  },
+);

@@ -20,13 +20,14 @@ import {
 import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace, MountId } from '@lockstep/contract/ids';
-import { derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
+import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { Secret } from '@lockstep/contract/secret';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
@@ -43,6 +44,7 @@ import {
   scanTokens,
 } from './credentials.ts';
 import { findHolder, listEntityPrincipals } from './holder.ts';
+import { iterateCallers } from './uses/read-uses.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
 export interface ResolvedPrincipal {
@@ -295,6 +297,10 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
 async function* scanLinks({ runtime, call, scope }: Search): AsyncGenerator<readonly Link[]> {
   for await (const { links } of scanCredentials(runtime, call, scope)) yield links;
   for await (const { service } of scanServices(runtime, call, scope)) yield* [service.placeLinks, service.authorLinks];
+  // A team can delete its service, and with it the entity. Only the recorded uses then name that entity and its login.
+  for await (const { role, entityId, login } of iterateCallers(runtime, scope.id))
+    if (role.toLowerCase().startsWith(serviceRolePrefix))
+      yield [login, derivePrincipal(scope.id, 'entity', entityId)].map((principal) => createLink(principal, 0));
 }
 
 type AuthMount = Pick<MountView, 'id' | 'namespace' | 'accessor' | 'path'> & { readonly kind: string };

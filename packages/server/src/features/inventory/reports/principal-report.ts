@@ -6,6 +6,7 @@ import type {
   ReportedHolding,
   ReportedRule,
 } from '@lockstep/contract/access-reports';
+import { derivePrincipal } from '@lockstep/contract/provenance';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { readIdentity } from '../../../request/authenticate.ts';
@@ -80,7 +81,12 @@ function listCallerScopes(context: ReportContext, { kind, scope }: FoundPrincipa
 function isCallerOf(context: ReportContext, found: FoundPrincipal, caller: Caller): boolean {
   if (found.kind === 'entity') return caller.entityId === found.id;
   if (found.kind === 'role') return caller.role?.path.toLowerCase() === found.role.path.toLowerCase();
-  if (found.kind === 'credential') return found.token !== undefined && identifyCaller(found.token).id === caller.id;
+  if (found.kind === 'credential') {
+    if (found.token !== undefined) return identifyCaller(found.token).id === caller.id;
+    // The principal may be a deleted entity or login.
+    const own = [caller.login, derivePrincipal(caller.scope.id, 'entity', caller.entityId)];
+    return own.some((principal) => found.principals.includes(principal));
+  }
   const identity =
     caller.scope.id === found.scope.id
       ? readIdentity(context.runtime, found.scope, caller.entityId)

@@ -9,7 +9,7 @@ import type { ReportContext, RoleIndex } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
 import type { PermissionSource } from '../../../request/authenticate.ts';
 
-export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities'> {}
+export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {}
 
 export interface Use extends Omit<stored.Use, 'caller'> {
   readonly caller: Caller;
@@ -79,6 +79,15 @@ export function cacheAccess(source: PermissionSource, subject: Subject): (use: U
 }
 
 function toCaller(roles: RoleIndex, scope: Scope, record: UseCaller): Caller {
-  const { id, entityId, policies, displayName, linkedEntities, loginMount, role } = record;
-  return { id, scope, entityId, policies, displayName, linkedEntities, ...resolveLogin(roles, loginMount, role) };
+  const { id, entityId, policies, displayName, linkedEntities, login, loginMount, role } = record;
+  return {
+    id,
+    scope,
+    entityId,
+    policies,
+    displayName,
+    linkedEntities,
+    login,
+    ...resolveLogin(roles, loginMount, role),
+  };
 }
