@@ -1,10 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
-import { containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { containmentCodec, principalRetiredCodec } from '@lockstep/auth/token/facts.generated';
 import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
+import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
+import { createShopTenant, job } from '../services/team.fixture.ts';
 
 test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
   const { node, ask, save, restore, close } = await openRestoreTestNode();
@@ -42,4 +45,20 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
   await restore(snapshot);
   await expect(contain('', 'b')).rejects.toThrow('at most 20000 blocks');
   await contain('', 'a');
+});
+
+test('a team that creates and deletes services leaves room for the invitations of hosts', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const [root, observed] = [new Session(node, node.rootToken), observeHost()];
+  const { admin, team } = await createShopTenant(root, 'shop');
+  const runtime = observed.runtime();
+  const tenant = String(await root.read('data.id', 'sys/namespaces/shop'));
+  const retirement = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant } as const;
+  for (let done = 0; done < 30_000; done += 1000) {
+    const facts = Array.from({ length: 1000 }, () => toFactRecord(runtime, { ...retirement, principal: randomUUID() }));
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+  }
+  await expect(team.write('sys/services/shop-orders', { owner: 'shop', runs_on: job })).rejects.toThrow('too many');
+  await admin.write('sys/hosts/groups/web/invite', { name: 'web-1' });
 });

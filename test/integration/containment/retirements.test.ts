@@ -1,11 +1,12 @@
 import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
-import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { containmentCodec, principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
+import { toFactRecord } from '@lockstep/server/features/containment/store';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -44,8 +45,11 @@ async function startSite() {
   };
   const save = async () => {
     const { bytes } = await root.send(snapshotPath);
-    return async (): Promise<readonly string[]> =>
-      JSON.parse((await root.send(snapshotPath, bytes)).text).warnings ?? [];
+    return async (): Promise<readonly string[]> => {
+      const { status, text } = await root.send(snapshotPath, bytes);
+      expect(status, text).toBe(200);
+      return JSON.parse(text).warnings ?? [];
+    };
   };
   const revoke = {
     'removed host': () => root.ask('sys/hosts/groups/web/remove', { name: 'web-1' }),
@@ -73,8 +77,9 @@ describe.each(['removed host', 'deleted service', 'moved service'] as const)('th
   });
 });
 
-test('a restore that brings back a namespace keeps its containments', async () => {
-  const { node, root, save } = await startSite();
+test('a restore that brings back a namespace keeps its containments, which count toward the limit throughout', async () => {
+  const { node, root, runtime, save } = await startSite();
+  const countBlocks = (): number => readContainmentCounter(runtime.state(clusterMounts.token), 'blocks/*');
   const body = { password: 'correct horse' };
   const logIn = () => node.call('POST', 'team/auth/userpass/login/alice', { token: '', body });
   await root.ask('sys/namespaces/team', {});
@@ -84,10 +89,13 @@ test('a restore that brings back a namespace keeps its containments', async () =
   const restore = await save();
   await root.ask('team/sys/containment/contain', { principal });
   await node.data('DELETE', 'sys/namespaces/team');
-  await expect.poll(async () => (await node.call('GET', 'sys/namespaces/team')).status).toBe(404);
+  await expect.poll(() => readContainmentCounter(runtime.state(clusterMounts.token), 'retirements/*')).toBe(1);
+  expect(countBlocks()).toBe(3);
   await restore();
   expect((await logIn()).status).toBe(403);
   await expect.poll(async () => (await root.send('team/sys/containment/status', { principal })).status).toBe(200);
+  await new RetirementScanner(runtime).run(new AbortController().signal);
+  expect(countBlocks()).toBe(3);
 });
 
 test.each(['removed host', 'deleted service'] as const)('a rewind revives no SVID of a %s', async (kind) => {
@@ -151,4 +159,19 @@ test("a restore keeps more retirements than its log entry holds, and one tenant 
   expect(await restore()).toEqual([expect.stringContaining('apply again now')]);
   expect(Buffer.from(runtime.carriedContainments ?? []).includes(orders)).toBe(true);
   expect(principals.filter((one) => findRetirement(runtime.state(clusterMounts.token), one) === undefined)).toEqual([]);
+});
+
+test("a restore's log entry holds the most containments and retirements together", async () => {
+  const { runtime, save } = await startSite();
+  const restore = await save();
+  const record = (facts: readonly Parameters<typeof toFactRecord>[1][]) =>
+    runtime.recordFacts({ facts: facts.map((fact) => toFactRecord(runtime, fact)), expects: [] });
+  const list = (name: string, length: number) => Array.from({ length }, (_, at) => (name + at).padEnd(2_000, '-'));
+  const retirement = { ...principalRetiredCodec.initial, type: 'principalRetired' } as const;
+  await record(list('host', 640).map((principal) => ({ ...retirement, principal })));
+  // These are as large as 20,000 containments of 100 bytes.
+  for (const key of ['root/a', 'root/b', 'root/c', 'root/d'])
+    await record([{ ...containmentCodec.initial, type: 'containmentStarted', key, principals: list(key, 250) }]);
+  expect(await restore()).toEqual([]);
+  expect(await (await save())()).toEqual([]);
 });

@@ -36,7 +36,7 @@ import {
 import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { applyContainmentFact } from './containment/apply.ts';
-import { applyRetirementFact } from './containment/retirements.ts';
+import { applyRetirementFact, removeRetiredContainment } from './containment/retirements.ts';
 
 /**
  * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
@@ -72,6 +72,8 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
       state.delete(tokenRoleStorageKey(decodeNamespaceId(fact.namespace), fact.name));
       return undefined;
     case 'containmentStarted':
+      removeRetiredContainment(state, fact);
+      return applyContainmentFact(state, fact, at);
     case 'containmentReleased':
     case 'containmentScanned':
     case 'containmentItemsStored':

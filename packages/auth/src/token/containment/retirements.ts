@@ -2,10 +2,17 @@
 // status, and its block expires. See docs/design/containment.md.
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
-import { type Block, type PrincipalRetired, principalRetiredCodec, type TokenFact } from '../facts.generated.ts';
+import {
+  type Block,
+  type Containment,
+  type PrincipalRetired,
+  principalRetiredCodec,
+  type TokenFact,
+} from '../facts.generated.ts';
 import { retirementRetentionDays } from '../limits.ts';
 import { addToCounter, setBlocks } from './apply.ts';
 import { hasBlocksKey, readBlocks } from './blocks.ts';
+import { readContainment } from './records.ts';
 
 export type RetirementFact = Extract<TokenFact, { readonly type: 'principalRetired' | `retirements${string}` }>;
 type PointState = Pick<ReadableState, 'get'>;
@@ -52,10 +59,20 @@ export function readRetirement(state: PointState, principal: string): PrincipalR
 }
 
 /** Reports whether a retirement refuses more than the stored one. Repeating any other changes nothing. */
-export function isNewRetirement(state: PointState, retirement: PrincipalRetired): boolean {
-  const stored = readRetirement(state, retirement.principal);
-  if (stored === undefined || retirement.containment !== undefined) return true;
-  return retirement.allowsLaterLinks && retirement.retiredMs > stored.retiredMs;
+export function isNewRetirement(
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  retirement: PrincipalRetired,
+): boolean {
+  const { principal, retiredMs, allowsLaterLinks, containment } = retirement;
+  const stored = readRetirement(state, principal);
+  if (containment !== undefined)
+    return retiredMs > Math.max(stored?.retiredMs ?? 0, readContainment(state, principal)?.blockedMs ?? 0);
+  return stored === undefined || (allowsLaterLinks && retiredMs > stored.retiredMs);
+}
+
+/** Deletes the retirement that has kept a containment which starts again, so that its blocks count only once. */
+export function removeRetiredContainment(state: WritableState, { key, blockedMs }: Containment): void {
+  if ((readRetirement(state, key)?.retiredMs ?? 0) <= blockedMs) remove(state, key);
 }
 
 /** Reports whether a retired principal may still have stored credentials. */
@@ -85,13 +102,13 @@ const formatKey = (prefix: string, timeMs: number, principal: string): string =>
 /** The retention starts again when a restore or failback repeats the fact, because a snapshot from just before may lack it. */
 function retire(state: WritableState, fact: PrincipalRetired, { timeMs }: FactApplyContext): undefined {
   if (!isNewRetirement(state, fact)) return;
-  const { principal, tenant, retiredMs } = fact;
+  const { principal, retiredMs } = fact;
   const earlierMs = readRetirement(state, principal)?.expiresMs ?? 0;
   const expiresMs = Math.max(fact.expiresMs, earlierMs, timeMs + retirementRetentionDays * 86_400_000);
   remove(state, principal);
   state.put(recordPrefix + principal, principalRetiredCodec.encode({ ...fact, expiresMs }));
   state.put(formatKey(retirementExpiryPrefix, expiresMs, principal), emptyValue);
-  for (const owner of [tenant, '*']) addToCounter(state, `retirements/${owner}`, 1);
+  count(state, fact, 1);
   if (fact.containment !== undefined) return;
   if (state.get(hasBlocksKey) === undefined) state.put(hasBlocksKey, emptyValue);
   setBlocks(state, { key: blockKey, principals: [principal] }, [toRetirementBlock(fact)]);
@@ -105,5 +122,13 @@ function remove(state: WritableState, principal: string): void {
   state.delete(recordPrefix + principal);
   state.delete(formatKey(retiringPrefix, stored.retiredMs, principal));
   state.delete(formatKey(retirementExpiryPrefix, stored.expiresMs, principal));
-  for (const owner of [stored.tenant, '*']) addToCounter(state, `retirements/${owner}`, -1);
+  count(state, stored, -1);
+}
+
+/** The containment of a deleted namespace keeps its share of the blocks, because a restore can start it again. */
+function count(state: WritableState, { tenant, containment }: PrincipalRetired, sign: 1 | -1): void {
+  for (const owner of [tenant, '*']) {
+    addToCounter(state, `retirements/${owner}`, sign);
+    if (containment !== undefined) addToCounter(state, `blocks/${owner}`, sign * containment.principals.length);
+  }
 }

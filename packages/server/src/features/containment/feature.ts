@@ -7,7 +7,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { containmentPrefix, itemsPrefix, readContainment } from '@lockstep/auth/token/containment/records';
 import { containmentRoutes } from './routes.ts';
 import { expirySweepIntervalMs } from '../../limits.ts';
-import { countRoom, findContainmentScope, toFactRecord } from './store.ts';
+import { findContainmentScope, toFactRecord } from './store.ts';
 import { isNewRetirement } from '@lockstep/auth/token/containment/retirements';
 import { inventoryFeature } from '../inventory/feature.ts';
 import { registerContainmentGauge } from './gauge.ts';
@@ -63,6 +63,6 @@ async function buildContainmentPurgeFacts(
   const itemIds = items.map((item) => item.slice(itemsPrefix(key).length));
   const purge = toFactRecord(runtime, { type: 'containmentPurged', key, itemIds });
   const purged = itemIds.length === 0 ? readContainment(runtime.state(mount), key) : undefined;
-  if (purged === undefined || countRoom(runtime, 'retirements', purged.tenant) === 0) return [purge];
+  if (purged === undefined) return [purge];
   return [purge, toFactRecord(runtime, { ...toRetirement(purged), type: 'principalRetired' })];
 }

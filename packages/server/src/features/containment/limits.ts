@@ -8,7 +8,9 @@ export const containmentLimits = {
   items: { cluster: 1_000_000, tenant: 50_000 },
   retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
-/** Room for about 25,000 retirements in a restore's log entry. With the containments, they must fit in a snapshot's header. */
+/** Room for retirements that a new service must leave, so that a team cannot prevent the invitation of hosts. */
+export const retirementsReservedForHosts = 20_000;
+/** Room for about 25,000 retirements in a restore's log entry. With the containments, they must fit in `controlEntryBytesMax`. */
 export const carriedRetirementBytesMax: number = 1.25 * 1024 * 1024;
 /** Maximum retired principals that one scan serves. */
 export const retirementsPerScanMax = 10_000;

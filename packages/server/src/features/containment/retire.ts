@@ -16,6 +16,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
+import { retirementsReservedForHosts } from './limits.ts';
 import { countRoom, toFactRecord } from './store.ts';
 
 interface RetiredPrincipal extends Pick<PrincipalRetired, 'principal' | 'allowsLaterLinks'> {
@@ -42,8 +43,9 @@ export function buildRetirement(
 }
 
 /** Refuses a new host or service if its retirement would exceed the limit. A revocation itself is never refused. */
-export function requireRoomToRetire(runtime: StateReader, call: Call): void {
-  if (countRoom(runtime, 'retirements', getTenantId(call.namespace)) === 0)
+export function requireRoomToRetire(runtime: StateReader, call: Call, kind: 'host' | 'service'): void {
+  const reserved = kind === 'host' ? 0 : retirementsReservedForHosts;
+  if (countRoom(runtime, 'retirements', getTenantId(call.namespace)) <= reserved)
     throw new LockstepError(
       'rate-limited',
       `too many hosts and services were removed in the last ${retirementRetentionDays} days; add this one later`,

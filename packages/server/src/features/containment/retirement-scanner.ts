@@ -62,12 +62,15 @@ export class RetirementScanner {
 
   async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[]): Promise<void> {
     const runtime = this.#runtime;
+    const { restoredIndex } = runtime;
     const retiring = new Set(keys.map((key) => parseRetirementKey(key).principal));
     const findBlock = (principal: string): Block | undefined =>
       retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
       isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
     const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, match });
+    // A restore may have brought back credentials that the scan had passed.
+    if (runtime.restoredIndex !== restoredIndex) return;
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
     const finished = isComplete ? keys.filter((key) => !failed.has(parseRetirementKey(key).principal)) : [];
     await recordInBatches(runtime, finished, {

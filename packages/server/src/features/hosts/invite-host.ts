@@ -39,7 +39,7 @@ export async function inviteHost(
   const scope = getCallScope(call);
   const replaced = buildReplacement(runtime, call, options);
   requireRoomForWrapping(runtime, scope);
-  requireRoomToRetire(runtime, call);
+  requireRoomToRetire(runtime, call, 'host');
   await requests.ensure();
   const mount = findMountByPath(runtime.state(scope.mounts.system), appRoleMount)?.view;
   assert(mount !== undefined, 'a host group has an AppRole mount');

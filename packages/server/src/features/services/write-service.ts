@@ -57,7 +57,7 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
-  if (before === undefined) requireRoomToRetire(runtime, call);
+  if (before === undefined) requireRoomToRetire(runtime, call, 'service');
   const expansion = await expandIfAllowed(requests, service);
   const derived = await writeObjects(requests, { ...service, ...expansion }, before);
   await updateHostGroups(requests, service, expansion, before);
