@@ -7,7 +7,10 @@ import { autoTidyKey, certificateStorageKey, tidyStatusKey } from './keys.ts';
 import { autoTidyCodec, tidyRunCodec } from './facts.generated.ts';
 
 export function applyTidy(state: WritableState, fact: TidyFact, at: FactApplyContext): undefined {
-  if (fact.type === 'certificateRetained') return state.wake(certificateStorageKey(fact.serial), fact.untilMs);
+  if (fact.type === 'certificateRetained') {
+    state.wake(certificateStorageKey(fact.serial), fact.untilMs);
+    return undefined;
+  }
   if (fact.type === 'certificateDeleted') return void removeCertificate(state, fact.serial);
   const { run, serials } = fact;
   assert(run !== undefined, 'the tidy run must be present');
