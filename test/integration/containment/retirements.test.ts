@@ -175,3 +175,15 @@ test("a restore's log entry holds the most containments and retirements together
   expect(await restore()).toEqual([]);
   expect(await (await save())()).toEqual([]);
 });
+
+test('the SVID of a service that a restore has lost does not log in to its successor on other hosts', async () => {
+  const { node, root, host, save } = await startSite();
+  const restore = await save();
+  await root.ask('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'web' } });
+  const mint = { token: await host.logIn(), body: { audience: 'lockstep', workload: { name: 'lost' } } };
+  const jwt = JSON.parse((await node.call('POST', 'spiffe/role/hosts-web/mintjwt', mint)).text).data.token;
+  await restore();
+  await root.ask('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'other' } });
+  const login = await node.call('POST', 'auth/spiffe/login', { token: '', body: { role: 'service-lost', jwt } });
+  expect(login.status).toBe(403);
+});

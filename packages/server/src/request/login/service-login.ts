@@ -63,9 +63,20 @@ export function confineServiceLogin(
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
   // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
   const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
-  if (hasMoved && !isFromHostGroup(runtime, call, grant, place.hosts))
+  if ((hasMoved || isFromPredecessor(call, presented, service)) && !isFromHostGroup(runtime, call, grant, place.hosts))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
+}
+
+/** Reports whether an SVID was minted for an earlier service of this name. One that a restore or promotion lost has no retirement. */
+function isFromPredecessor(call: Call, { alias, provenance = [] }: LoginGrant, service: ServiceRecord): boolean {
+  const id = derivePrincipal(call.mount.namespace, 'login', alias?.name ?? '');
+  const own = deriveServicePrincipal(call.mount.namespace, service.name);
+  const createdMs = service.createdMs + call.cluster.time().offsetMs;
+  return (
+    provenance.some(({ principal }) => principal === own) &&
+    provenance.some(({ principal, timeMs }) => principal === id && timeMs < createdMs)
+  );
 }
 
 function refuse(reason: string): never {
