@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../simulator/random.ts';
-import type { Interval, Response } from './client.ts';
+import type { Interval, RequestOptions, Response } from './client.ts';
 import type { Operation } from './workload.ts';
-import { RequestFailure, requireOk, type World } from './world.ts';
+import { inRoot, RequestFailure, requireOk, type World } from './world.ts';
 
 /**
  * Prepares scripts: sequences of requests with known results, in the manner of Go's script tests. Each runs in a new
@@ -9,7 +9,8 @@ import { RequestFailure, requireOk, type World } from './world.ts';
  *
  *     [!] OPERATION PATH [FIELD=VALUE…] [-> FIELD=EXPECTED… VARIABLE:FIELD…]
  *
- * `!` requires a rejection. A path is relative to the mount unless it starts with `sys/`. `(a|b)` is a random choice.
+ * `!` requires a rejection. A path is relative to the mount unless it starts with `sys/`, `auth/` or `identity/`.
+ * `(a|b)` is a random choice.
  * `$name` is a variable, or the latest response field of that name. A value that starts with a bracket or quote is JSON.
  *
  * @param type - The type of the mounts. A violation is named `rule/TYPE`.
@@ -41,6 +42,12 @@ export function createScripts(
   };
 }
 
+/** Runs a script once, in the root namespace of a healthy cluster. `name` is `$mount`, and names a violation. */
+export async function runRootScript(world: World, random: SeededRandom, name: string, script: string): Promise<void> {
+  const run = { world, type: name, random, sentMs: performance.now(), variables: new Map([['mount', name]]) };
+  for (const line of script.trim().split(/\n\s*/)) await runLine(run, line, inRoot);
+}
+
 /**
  * Returns true for a success, and false if the handler has rejected the request.
  *
@@ -63,7 +70,11 @@ interface ScriptRun {
   readonly variables: Map<string, string>;
 }
 
-async function runLine({ world, type, random, sentMs, variables }: ScriptRun, template: string): Promise<void> {
+async function runLine(
+  { world, type, random, sentMs, variables }: ScriptRun,
+  template: string,
+  options?: RequestOptions,
+): Promise<void> {
   const line = template.replaceAll(/\(([^()]*\|[^()]*)\)/g, (_, choices: string) => random.pick(choices.split('|')));
   const [request = '', results] = line.replace(/^! /, '').split(' -> ');
   const [verb, path = '', ...fields] = request.split(' ');
@@ -73,8 +84,8 @@ async function runLine({ world, type, random, sentMs, variables }: ScriptRun, te
     return [name, /^["[{]/.test(value) ? JSON.parse(expand(value).replaceAll('\n', '\\n')) : expand(value)];
   });
   const operation = (['read', 'list', 'patch', 'delete'] as const).find((one) => one === verb) ?? 'write';
-  const target = expand(path.startsWith('sys/') ? path : `$mount/${path}`);
-  const response = await world.call(operation, target, Object.fromEntries(data));
+  const target = expand(/^(sys|auth|identity)\//.test(path) ? path : `$mount/${path}`);
+  const response = await world.call(operation, target, Object.fromEntries(data), options);
   const fail = (actual: string): never => {
     if (isDurable(world, { ...response, sentMs })) world.fail(`rule/${type}`, `${line}: ${actual}`);
     throw new RequestFailure(line);

@@ -19,4 +19,16 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['deletions'],
     patches: [{ module: '/approle/apply.ts', from: 'state.delete(accessorIndexKey(uid, accessor))', to: '' }],
   },
+  {
+    name: 'retirement-never-expires',
+    invariant: 'left-behind/retirement',
+    workloads: ['services'],
+    patches: [{ module: '/containment/retirement-scanner.ts', from: 'timeMs <= stableMs', to: 'false' }],
+  },
+  {
+    name: 'service-certificate-stays',
+    invariant: 'left-behind/service-certificate',
+    workloads: ['services'],
+    patches: [{ module: '/certificates/service-retention.ts', from: "!fact.role.startsWith('service-')", to: 'true' }],
+  },
 ];

@@ -7,7 +7,7 @@ import type { Response } from '../client.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import { isDurable } from '../script.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, requireOk, type World } from '../world.ts';
+import { anonymous, dayMs, requireOk, type World } from '../world.ts';
 
 const origin = 'https://127.0.0.1/v1/';
 const getHeader = ({ headers }: Response, name: string): string => headers[headers.indexOf(name) + 1] ?? '';
@@ -31,7 +31,13 @@ export const workload: Workload = {
     return {
       eachRound: { useAccount: (random) => useAccount(world, random, records, csrs) },
       operations: { tidy: () => write('acme/tidy', { tidy_acme: true, acme_account_safety_buffer: 3_600 }) },
-      finish: () => remove('sys/mounts/acme'),
+      finish: async () => {
+        // Tidy keeps an account until its orders have expired.
+        await world.settle(3 * dayMs);
+        await write('acme/tidy', { tidy_acme: true, acme_account_safety_buffer: 1 });
+        await world.settle();
+        await remove('sys/mounts/acme');
+      },
     };
   },
 };

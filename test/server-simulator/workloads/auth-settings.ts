@@ -19,6 +19,7 @@ const unmodeledWrites = Object.entries({
   'approle/role/period/secret-id/lookup': { secret_id: password },
   'approle/import/secret-ids/period': { hmac_secret: password, credentials: [imported] },
   'approle/role/period/secret-id-accessor/lookup': { secret_id_accessor: 'imported' },
+  'approle/tidy/secret-id': {},
   'aws/config/identity': { iam_alias: 'unique_id' },
   'cert/config': { disable_binding: true },
   'cert/import/crls/imported': { serials: ['1'] },
@@ -82,15 +83,19 @@ export const workload: Workload = {
       if (!register.listPossible(response).includes(marker.exec(text)?.[0] ?? ''))
         fail('lost-write/auth-settings', `${path}: ${text}`);
     };
+    const change = async (
+      { path, register }: (typeof objects)[number],
+      id: number,
+      deletes: boolean,
+    ): Promise<void> => {
+      const value = deletes && !path.endsWith('config') ? '' : `${7_654_000 + (id % 1_000)}`;
+      const [full, body] = [`auth/settings-${path}`, buildBodies(value, ca.pem)[path]];
+      await register.write(value, () => (value === '' ? call('delete', full) : call('write', full, body)));
+      await read({ path, register });
+    };
     return {
       operations: {
-        change: async (random, id) => {
-          const { path, register } = random.pick(objects);
-          const value = path.endsWith('config') || random.chance(0.6) ? `${7_654_000 + (id % 1_000)}` : '';
-          const [full, body] = [`auth/settings-${path}`, buildBodies(value, ca.pem)[path]];
-          await register.write(value, () => (value === '' ? call('delete', full) : call('write', full, body)));
-          await read({ path, register });
-        },
+        change: (random, id) => change(random.pick(objects), id, random.chance(0.4)),
         useCertificate: async (random, id) => {
           const [expect, name, mount] = [startSequence(world, 86_400), `role-${id}`, 'auth/settings-cert'];
           const root = await TestCertificate.root(name, cluster.wallMs);
@@ -107,6 +112,7 @@ export const workload: Workload = {
       },
       check: () => Promise.all(objects.map(read)),
       finish: async () => {
+        for (const deletes of [false, true]) for (const object of objects) await change(object, 999, deletes);
         for (const [path, body] of unmodeledWrites) await write(`auth/settings-${path}`, body);
         for (const [path] of unmodeledWrites) if (/bound|bind/.test(path)) await remove(`auth/settings-${path}`);
         for (const type of types) await remove(`sys/auth/settings-${type}`);

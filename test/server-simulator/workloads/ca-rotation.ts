@@ -13,7 +13,7 @@ const issuance = ['ca-sub/issue/web', { common_name: 'w.a.test' }] as const;
 const delegation = { mount: 'ca-sub', common_name: 'sub', max_ttl: '3h', permitted_dns_domains: 'a.test' };
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { read, write, remove, fail } = world;
     for (const mount of mounts) await write(`sys/mounts/${mount}`, { type: 'pki' });
     await write('ca-root/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '12h' });
@@ -22,6 +22,8 @@ export const workload: Workload = {
     await write('ca-sub/config/rotation', { enabled: true, ttl: '3h', parent: 'ca-root' });
     await write('ca-sub/roles/web', { allow_any_name: true, key_type: 'ec', max_ttl: '30m' });
     const taints: Taint[] = [];
+    // A taint of the root ends the trust in all its intermediates, which hides whether their own taints work.
+    const taintable = choices.pick([mounts, ['ca-sub']]);
     return {
       operations: {
         issue: async () => {
@@ -32,7 +34,7 @@ export const workload: Workload = {
         },
         rotate: async (random) => {
           const [mount, step] = [random.pick([...mounts, 'ca-sub']), random.pick(['start', 'activate'])];
-          if (random.chance(0.8)) return await write(`${mount}/rotation/${step}`);
+          if (random.chance(0.8) || !taintable.includes(mount)) return await write(`${mount}/rotation/${step}`);
           const { data } = await read<{ issuer_id: string; certificate: string }>(`${mount}/issuer/default`);
           const response = await write(`${mount}/rotation/taint`, { issuer_ref: data.issuer_id, grace_period: '1m' });
           return taints.push({ ...response, ca: new X509Certificate(data.certificate) });

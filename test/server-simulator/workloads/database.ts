@@ -100,7 +100,7 @@ async function configure({ write }: World): Promise<void> {
   await write('db/static-roles/blue', { db_name, username: 'blue', second_username: 'green', ...schedule });
 }
 
-function createLeaseOperations(world: World, { passwords }: SimulatedDatabase, leases: Lease[]): Operations {
+function createLeaseOperations(world: World, database: SimulatedDatabase, leases: Lease[]): Operations {
   const { read, write, fail, cluster } = world;
   return {
     createAccount: async (random) => {
@@ -113,6 +113,13 @@ function createLeaseOperations(world: World, { passwords }: SimulatedDatabase, l
       const grants = [{ ...response, untilMs: startMs + response.lease_duration * 1_000 }];
       const latestExpiryMs = cluster.wallMs + ttl * 1_000;
       leases.push({ ...response, holder, grants, latestExpiryMs, limitMs: latestExpiryMs + ttl * 1_000 });
+    },
+    revokeDuringOutage: async () => {
+      const lease = await read<Account>('db/creds/86400');
+      database.unreliableUntilMs = performance.now() + 200;
+      await write('sys/leases/revoke', { lease_id: lease.lease_id, sync: true });
+      if (isDurable(world, lease) && database.passwords.has(lease.data.username))
+        fail('database/account-outlives-lease', lease.lease_id);
     },
     renew: async (random) => {
       const [lease, startMs] = [pickRecent(random, leases), cluster.wallMs];
@@ -130,7 +137,7 @@ function createLeaseOperations(world: World, { passwords }: SimulatedDatabase, l
       lease.revocation = await write('sys/leases/revoke', { lease_id: lease.lease_id, sync });
       // A lease that ends during the creation of its account leaves that account to the scan for orphans.
       const isLongLived = lease.holder === undefined && lease.lease_duration > 3_600;
-      if (sync && isLongLived && isDurable(world, lease) && passwords.has(lease.data.username))
+      if (sync && isLongLived && isDurable(world, lease) && database.passwords.has(lease.data.username))
         fail('database/account-outlives-lease', lease.lease_id);
     },
   };

@@ -32,6 +32,10 @@ const roleScript = `
   ! write issue/a common_name=w.a.test
   write config/urls ocsp_servers=http://127.0.0.1/ocsp
   write config/expiry-events certificate_notice=1h issuer_notice=2h
+  read config/issuers
+  write config/issuers default=$default default_follows_latest_issuer=true
+  write root/generate/internal common_name=latest key_type=ec ttl=700h
+  read config/issuers -> default=$issuer_id
   write tidy-cancel`;
 
 const issuerScript = `

@@ -2,16 +2,20 @@
 // has only the keys that it had at first, and those of `boundedKeys`.
 import { existsSync } from 'node:fs';
 import { tables } from '../platform/memory-level.ts';
+import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
-import { dayMs, inRoot, type World } from '../world.ts';
+import { dayMs, expectSuccess, inRoot, minuteMs, type World } from '../world.ts';
 import { deleteNamespace } from './namespaces.ts';
+import { checkRevocations } from './revocations.ts';
 
 /** Patterns for `MOUNT/KEY` in the root namespace, by the reason why their number is bounded. */
 const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
   'one record in a cluster': [/^[a-z]+\/[a-z-]+$/, /^sys\/cluster\/[a-z-]+$/],
   'one record for each node': [/^audit\/heads\//, /^sys\/cluster\/intent\//],
   'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-item|-scan)?)\//],
-  'a retirement is kept for 32 days of stable time, which a skip does not advance': [/^token\/retirement(-expiry)?\//],
+  'a retirement is kept for 32 days of stable time, as `checkRetirementsExpire` verifies': [
+    /^token\/retirement(-expiry)?\//,
+  ],
   'the built-in OIDC objects, and one list for each kind': [/^identity\/(oidc-names\/|oidc-\w+\/(default|allow_all)$)/],
   "one record for each administrator's edit of a derived object": [/^service\/edits\//],
   'a cluster keeps 128 invitations': [/^sys\/cluster\/invite\//],
@@ -34,7 +38,7 @@ const collections = [
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const initial = new Set(listKeys(world).filter((key) => key.startsWith('s/root/')));
     // The root token stays marked as one that has had dependents.
     for (const key of initial) initial.add(key.replace('/token/token/', '/token/held/'));
@@ -45,6 +49,7 @@ export const workload: Workload = {
     const listLeft = (): readonly string[] => listKeys(world).filter((key) => !initial.has(key) && !isBounded(key));
     return {
       finish: async () => {
+        if (world.cluster.machines.length === 1 && choices.chance(0.15)) await checkIssuanceResumes(world);
         await deleteEverything(world);
         await world.eventually(() => listLeft().length === 0, 40 * dayMs);
         for (const key of listLeft()) world.fail(`left-behind/${describeKind(key)}`, key);
@@ -52,6 +57,35 @@ export const workload: Workload = {
     };
   },
 };
+
+/**
+ * Lets a month of stable time pass (docs/design/time.md). Retirements must end, and revocations must not.
+ * It takes 160 virtual seconds, so use it only on a single node.
+ */
+export async function checkRetirementsExpire(world: World): Promise<void> {
+  // Invitations that expire add retirements meanwhile.
+  const before = listKeys(world).filter((key) => key.startsWith('s/root/token/retir'));
+  // After a rewind, a retirement's period may start at the wrong date.
+  await world.settle((world.rewindsMs.length > 0 ? 440 : 40) * dayMs);
+  // That gap counts after 72 hours without another. The leader can record one checkpoint each second.
+  for (let skippedMs = 0; skippedMs < 73 * 60 * minuteMs; skippedMs += 29 * minuteMs) {
+    await sleep(1_050);
+    world.cluster.suspendedMs += 29 * minuteMs;
+  }
+  const findLeft = () => listKeys(world).find((key) => before.includes(key));
+  if (!(await world.eventually(() => !findLeft(), 29 * minuteMs))) world.fail('left-behind/retirement', findLeft());
+  await checkRevocations(world);
+}
+
+/** Tokens expire late for several seconds, so the leader limits their issuance. The limit must end with the delay. */
+async function checkIssuanceResumes(world: World): Promise<void> {
+  const request = ['auth/token/create', { policies: ['default'], ttl: '1m' }] as const;
+  for (let second = 0; second < 8; second++) {
+    await world.call('write', ...request);
+    await world.settle(5 * minuteMs);
+  }
+  await expectSuccess(world, 'issuance-stays-limited', () => Promise.all([1, 2, 3].map(() => world.write(...request))));
+}
 
 /** Built-in objects refuse their deletion. Any other refusal shows as a key that remains. */
 async function deleteEverything(world: World): Promise<void> {

@@ -18,6 +18,7 @@ import {
 } from '../service-client.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { createLogin, dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+import { checkRetirementsExpire } from './retention.ts';
 
 interface Definition {
   readonly place: string;
@@ -50,7 +51,7 @@ const secrets = ['shop-kv/a', 'shop-kv/b'];
 const recordPath = 'sys/service-owners/shop';
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { write, remove } = world;
     const mounts = [
       ...(await enableServiceMounts(world)),
@@ -79,6 +80,7 @@ export const workload: Workload = {
       finish: async () => {
         await remove(recordPath);
         await checkRestriction(site);
+        if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
         await Promise.all(services.map(({ name }) => remove(`sys/services/${name}`)));
         await removeHosts(world, groups);
         await checkNothingRemains(world);
@@ -270,6 +272,13 @@ async function checkRestriction({ world: { read, write, remove, fail }, logInMem
   await place('shop-web');
   if (!(await read(role)).body.includes('127.0.0.0/8')) fail('service-exceeds/restriction');
   await remove(path);
+}
+
+/** Retirements and the certificates of services are deleted without a tidy. Only the CA's certificate stays. */
+async function checkExpiry(world: World): Promise<void> {
+  await checkRetirementsExpire(world);
+  const hasOnlyCa = async (): Promise<boolean> => (await world.list('shop-ca/certs')).length <= 1;
+  if (!(await world.eventually(hasOnlyCa, 10 * dayMs))) world.fail('left-behind/service-certificate');
 }
 
 async function checkNothingRemains({ call, eventually, fail }: World): Promise<void> {

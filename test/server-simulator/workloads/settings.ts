@@ -1,8 +1,8 @@
 // Invariant: a setting has its last acknowledged value. These settings need no external system.
 import { Register } from '../register.ts';
-import { createScripts, isAccepted } from '../script.ts';
+import { createScripts, isAccepted, runRootScript } from '../script.ts';
 import type { Workload } from '../workload.ts';
-import { inRoot } from '../world.ts';
+import { inRoot, minuteMs } from '../world.ts';
 
 const url = 'https://127.0.0.1:1';
 
@@ -12,6 +12,7 @@ const settings: { readonly [path: string]: (marker: string) => object } = {
   'sys/events/webhooks/a': (marker) => ({ url, secret: `whsec_${'A'.repeat(32)}`, event_types: marker }),
   'sys/config/auditing/request-headers/marker-0': () => ({ hmac: true }),
   'sys/import/objects/sys/policies/acl/imported': (source) => ({ source, state: 'imported' }),
+  'sys/config/namespace-access': (plugins) => ({ plugins }),
   'sys/external-keys/configs/a': (mount_path) => ({
     plugin: 'transit',
     address: url,
@@ -30,8 +31,57 @@ const awsScript = `
   delete roles/a
   ! read roles/a`;
 
+const staticRole = { username: 'a', user_id: 'a', rotation_period: 86_400, access_key: 'a', secret_key: 'staged' };
+const staged = { key: 'static-roles/a', value: btoa(JSON.stringify({ ...staticRole, rotate_at_ms: 4e12 })) };
+const subject = '00000000-0000-4000-8000-000000000000';
+
+/** These requests would disturb other workloads, so they run after the last round. */
+const rootScript = `
+  write sys/config/cluster-address address=${url}
+  read sys/config/cluster-address -> address=${url}
+  ! write sys/regions/waiver ttl=169h
+  write sys/regions/waiver ttl=1h
+  delete sys/regions/waiver
+  read sys/regions/waiver -> expire_time=
+  write sys/cluster/invite
+  delete sys/cluster/invites/$id
+  ! delete sys/cluster/invites/$id
+  write sys/quotas/namespace-defaults max_mounts=7
+  write sys/namespaces/limited
+  delete sys/quotas/namespace-defaults
+  read sys/quotas/namespace/limited -> max_mounts=7
+  ! delete sys/namespaces/limited force=true
+  delete sys/namespaces/limited
+  delete sys/namespaces/limited force=true
+  write sys/audit-hash/file input=a
+  write identity/entity name=$mount
+  write identity/import/subjects/$id subject=${subject}
+  write identity/lookup/entity id=$id -> name=$mount
+  write identity/entity
+  ! write identity/import/subjects/$id subject=${subject}
+  write auth/token/lookup-self
+  write auth/token/lookup-accessor accessor=$accessor -> id=
+  write sys/capabilities-accessor accessor=$accessor path=a -> capabilities=root
+  write sys/capabilities-self path=a -> capabilities=root
+  write (auth/token|sys/leases)/tidy
+  write sys/rotate/keyring
+  ! write sys/forwarding/mounts/$mount
+  delete sys/forwarding/journal/$mount
+  delete sys/forwarding/mounts/$mount
+  delete sys/forwarding
+  write sys/mounts/$mount type=aws options={"awaits_take_over":"true"}
+  write config/root access_key=AKIAEXAMPLE secret_key=example iam_endpoint=${url} sts_endpoint=${url}
+  write sys/import/mounts/$mount state=copied
+  write sys/import/staged/$mount entries=${JSON.stringify([staged])}
+  ! read static-creds/a
+  write sys/import/take-over mounts=$mount
+  read static-creds/a -> secret_key=staged
+  ! write sys/import/staged/$mount entries=${JSON.stringify([staged])}
+  delete sys/import/mounts/$mount
+  write roles/a credential_type=iam_user iam_groups=a`;
+
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const scripts = createScripts(world, 'aws', awsScript);
     const objects = Object.entries(settings).map(([path, create]) => ({
       path,
@@ -57,7 +107,13 @@ export const workload: Workload = {
       },
       eachRound: { runScript: scripts.run },
       check: () => Promise.all(objects.map(read)),
-      finish: () => Promise.all([scripts.finish(), ...objects.map(({ path }) => world.remove(path, {}, inRoot))]),
+      finish: async () => {
+        await Promise.all([scripts.finish(), ...objects.map(({ path }) => world.remove(path, {}, inRoot))]);
+        await runRootScript(world, choices, 'settings', rootScript);
+        // After a rollback, the scan for orphans would connect to IAM.
+        if (world.rollbacks.length === 0 && world.cluster.machines.length === 1) await world.settle(11 * minuteMs);
+        await world.remove('sys/mounts/settings', {}, inRoot);
+      },
     };
   },
 };
