@@ -8,13 +8,15 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import type { WriteOutcome } from '@lockstep/server/apply/pending-writes';
+import { buildMountCleanupBatches, hasMountCleanupWork } from '@lockstep/server/features/cleanup/sweep-mounts';
 import { buildHostFact, readFailures, buildDoneFact } from '@lockstep/server/features/scheduler/job-facts';
 import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
 import { TimerRunner } from '@lockstep/server/features/scheduler/timer-runner';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { rootScope } from '@lockstep/server/request/scope';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { type DueJob, getJobRunTime } from '@lockstep/storage/schedule-index';
+import { type DueJob, getJobRunTime, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { listOverdueRotations } from '@lockstep/server/features/scheduler/overdue-rotations';
 import type { ReplicatedLog } from '@lockstep/server/request/replicated-log';
@@ -147,6 +149,24 @@ test('a timer that runs early is set again', async () => {
   await scheduleNow(keyJob);
   await runKeyTimer();
   expect(getRunTime(keyJob)).toBe(node.clock.wallMs() + hourMs);
+});
+
+test('the purge of a disabled mount removes its timers, and no others', async () => {
+  const { runtime, clock } = node;
+  const listTimers = () => runtime.state(internalMountId).keys({ prefix: jobScheduleStoragePrefix, limit: 100 });
+  await createKey();
+  const before = await listTimers();
+  await write('sys/mounts/disabled', { type: 'transit' });
+  await write('disabled/keys/a', { auto_rotate_period: '87600h' });
+  expect(await listTimers()).not.toEqual(before);
+  await node.send({ operation: 'delete', path: 'sys/mounts/disabled', token });
+  const cursor = { closing: new Map<string, string>(), moved: new Map<string, string>() };
+  while (await hasMountCleanupWork(runtime, rootScope)) {
+    clock.advance(hourMs);
+    for (const batch of await buildMountCleanupBatches(runtime, rootScope, { cursor, now: clock.wallMs() }))
+      await runtime.recordFacts(batch, getDeadline());
+  }
+  expect(await listTimers()).toEqual(before);
 });
 
 async function createLease(): Promise<Job> {

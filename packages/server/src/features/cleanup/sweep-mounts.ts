@@ -10,6 +10,8 @@ import type { TransactionExpectation, FactRecord } from '../../apply/transaction
 import { keysPerExpirySweepMax, mountsPurgedPerCleanupMax } from '../../limits.ts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
 import type { TokenCleanupCursor } from './sweep-token-dependents.ts';
+import { getJobRunTime, jobRetryStoragePrefix, jobRunTimeStoragePrefix } from '@lockstep/storage/schedule-index';
+import type { RecordReader } from '../../request/record-rules.ts';
 import { fitBatch } from '../../request/batches.ts';
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
@@ -49,18 +51,38 @@ export async function hasMountCleanupWork(runtime: StateReader, scope: Scope): P
   return false;
 }
 
-/** Builds the facts that delete the next batch of keys of the first disabled mount. */
+/** Builds the facts that delete the next batch of jobs or keys of the first disabled mount. */
 async function sweepDisabledMount(runtime: StateReader, scope: Scope, limit: number): Promise<ConditionalBatch> {
   const system = runtime.state(scope.mounts.system);
   const [first] = await system.keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
   const mount = first.slice(mountPendingDeletionPrefix.length);
+  const jobs = await buildJobCancellationFacts(runtime, `${mount}/`, limit);
+  if (jobs.length > 0) return { facts: jobs, expects: [], keys: jobs.length };
   const keys = await runtime.state(MountId(mount)).keys({ prefix: '', limit });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
   const isLast = keys.length < limit;
   const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
   const facts = [...dropped, ...purged].map((fact) => toHostFactRecord(runtime, fact));
   return { facts, expects: [], keys: keys.length + purged.length };
+}
+
+/** Builds the facts that remove the jobs whose `MOUNT/KEY` starts with `jobPrefix`, and their retry records. */
+export async function buildJobCancellationFacts(
+  runtime: RecordReader,
+  jobPrefix: string,
+  limit: number,
+): Promise<readonly FactRecord[]> {
+  const state = runtime.state(internalMountId);
+  const facts: FactRecord[] = [];
+  for (const prefix of [jobRunTimeStoragePrefix, jobRetryStoragePrefix]) {
+    for (const entry of await state.keys({ prefix: prefix + jobPrefix, limit })) {
+      const slash = entry.indexOf('/', prefix.length);
+      const job = { mount: entry.slice(prefix.length, slash), key: entry.slice(slash + 1) };
+      facts.push(toHostFactRecord(runtime, { type: 'jobCompleted', ...job, atMs: getJobRunTime(state, job) ?? 0 }));
+    }
+  }
+  return facts;
 }
 
 export function toHostFactRecord(runtime: Pick<StateReader, 'factVersion'>, fact: HostFact): FactRecord {
