@@ -19,7 +19,7 @@ const rows = [
   ['ca-timer-missing', 'ca-rotation/', 'ca-rotation', '/engine-pki/src/rotation/apply.ts',
     'decodeRotationState(fact).dueMs', 'undefined'],
   ['taint-not-sent-to-parent', 'ca-rotation/tainted', 'ca-rotation', '/rotation/taint.ts',
-    'await revokeAtParent(draft, entry);', 'return;'],
+    'await draft.sendToParent(', 'void ('],
   ['leased-account-swept', 'database/account-ends-early', 'database', '/sweep-orphans.ts',
     'state.get(leasedUserStorageKey(username)) !== undefined', 'false'],
   ['failed-drop-ends-lease', 'database/account-outlives-lease', 'database', '/leased-users.ts',
