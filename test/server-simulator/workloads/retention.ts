@@ -64,7 +64,7 @@ export const workload: Workload = {
  */
 export async function checkRetirementsExpire(world: World): Promise<void> {
   // Invitations that expire add retirements meanwhile.
-  const before = listKeys(world).filter((key) => key.startsWith('s/root/token/retir'));
+  const before = listKeys(world).filter((key) => /^s\/root\/token\/retirement(-expiry)?\//.test(key));
   // After a rewind, a retirement's period may start at the wrong date.
   await world.settle((world.rewindsMs.length > 0 ? 440 : 40) * dayMs);
   // That gap counts after 72 hours without another. The leader can record one checkpoint each second.
