@@ -6,7 +6,7 @@ export const usage = `usage: npm run simulate -- server [OPTIONS]
 Run whole nodes on virtual time, and check their invariants. Exit with 1 after a violation.
 
   --seeds FIRST[-LAST]  run these seeds (default: 1-20)
-  --only NAME,…         run these workloads instead of those that the seed chooses
+  --only NAME,…         choose these workloads; faults and general invariants always run
   --nodes N             override the seed's cluster size
   --regions NAME,…      put each node in one of two regions; the first is the primary
   --namespace NAME      override the seed's namespace; "root" is the root namespace
@@ -15,7 +15,7 @@ Run whole nodes on virtual time, and check their invariants. Exit with 1 after a
   --shrink VIOLATION    remove steps from the first seed while this violation remains
   --keep ID,…           run only these steps
   --verbose             print each step, response and log line
-  --mutant NAME         add a deliberate bug, and succeed when a seed detects it
+  --mutant NAME         add a deliberate bug, run its workloads, and succeed when a seed violates its invariant
   --complete            fail if an operation never succeeds, or a kind of fact is unreached without a reason
   --leaks               report asynchronous work that the seed does not control
 `;

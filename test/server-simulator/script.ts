@@ -10,7 +10,7 @@ import { inRoot, RequestFailure, requireOk, type World } from './world.ts';
  *     [!] OPERATION PATH [FIELD=VALUE…] [-> FIELD=EXPECTED… VARIABLE:FIELD…]
  *
  * `!` requires a rejection. A path is relative to the mount unless it starts with `sys/`, `auth/` or `identity/`.
- * `(a|b)` is a random choice.
+ * `(a|b)` is a random choice, but a line with `!` runs with every choice.
  * `$name` is a variable, or the latest response field of that name. A value that starts with a bracket or quote is JSON.
  *
  * @param type - The type of the mounts. A violation is named `rule/TYPE`.
@@ -70,12 +70,21 @@ interface ScriptRun {
   readonly variables: Map<string, string>;
 }
 
-async function runLine(
-  { world, type, random, sentMs, variables }: ScriptRun,
-  template: string,
+function expandChoices(line: string): readonly string[] {
+  const [group = '', choices] = /\(([^()]*\|[^()]*)\)/.exec(line) ?? [];
+  return choices?.split('|').flatMap((choice) => expandChoices(line.replace(group, () => choice))) ?? [line];
+}
+
+async function runLine(run: ScriptRun, template: string, options?: RequestOptions): Promise<void> {
+  const lines = expandChoices(template);
+  for (const line of template.startsWith('!') ? lines : [run.random.pick(lines)]) await runRequest(run, line, options);
+}
+
+async function runRequest(
+  { world, type, sentMs, variables }: ScriptRun,
+  line: string,
   options?: RequestOptions,
 ): Promise<void> {
-  const line = template.replaceAll(/\(([^()]*\|[^()]*)\)/g, (_, choices: string) => random.pick(choices.split('|')));
   const [request = '', results] = line.replace(/^! /, '').split(' -> ');
   const [verb, path = '', ...fields] = request.split(' ');
   const expand = (text: string): string => text.replaceAll(/\$(\w+)/g, (_, name) => variables.get(name) ?? name);
@@ -90,7 +99,8 @@ async function runLine(
     if (isDurable(world, { ...response, sentMs })) world.fail(`rule/${type}`, `${line}: ${actual}`);
     throw new RequestFailure(line);
   };
-  if (isAccepted(response) === line.startsWith('!')) fail(`${response.status} ${response.errors?.join()}`);
+  if (isAccepted(response) === line.startsWith('!'))
+    fail(`${response.status} ${response.errors?.join() ?? 'accepted'}`);
   const received = new Map(listFields({ ...Object(response.data), lease_id: response.lease_id || undefined }));
   for (const result of results?.split(' ') ?? []) {
     const [name = '', sign, value = ''] = result.split(/([=:])(.*)/);

@@ -59,11 +59,13 @@ function listUnexplainedFacts(): readonly string[] {
 export async function searchMutant(options: SearchOptions, { name, invariant }: ServerMutant): Promise<boolean> {
   for (let seed = options.firstSeed; seed <= options.lastSeed; seed++) {
     const { violations } = await runAndPrint(seed, options);
-    if (![...violations.keys()].some((one) => one.startsWith(invariant) && !isKnown(one))) continue;
+    const found = [...violations.keys()].find((one) => one.startsWith(invariant) && !isKnown(one));
+    if (found === undefined) continue;
     print(`seed ${seed} detects ${name}`);
+    if (options.keep === undefined) print(`        ${options.command} --seeds ${seed} --shrink ${found}`);
     return true;
   }
-  print(`FAILED  no seed detects ${name}`);
+  print(`FAILED  no seed detects ${name}: no violation starts with ${invariant}`);
   return false;
 }
 
@@ -75,6 +77,7 @@ export async function shrink(options: SearchOptions, violation: string): Promise
     print(`seed ${seed} does not violate ${violation}`);
     return false;
   }
+  print(`${best.steps.length} steps`);
   const tryWithout = async (removed: readonly StepResult[]): Promise<void> => {
     const keep = best.steps.map(({ id }) => id).filter((id) => !removed.some((step) => step.id === id));
     const result = await runSeed(seed, { ...options, keep });

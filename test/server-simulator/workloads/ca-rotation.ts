@@ -36,8 +36,12 @@ export const workload: Workload = {
           const [mount, step] = [random.pick([...mounts, 'ca-sub']), random.pick(['start', 'activate'])];
           if (random.chance(0.8) || !taintable.includes(mount)) return await write(`${mount}/rotation/${step}`);
           const { data } = await read<{ issuer_id: string; certificate: string }>(`${mount}/issuer/default`);
-          const response = await write(`${mount}/rotation/taint`, { issuer_ref: data.issuer_id, grace_period: '1m' });
-          return taints.push({ ...response, ca: new X509Certificate(data.certificate) });
+          const taint = (grace_period: string) =>
+            write(`${mount}/rotation/taint`, { issuer_ref: data.issuer_id, grace_period });
+          // The shortest grace period applies, in whichever order the requests arrive.
+          if (random.chance(0.4)) await taint('1h');
+          taints.push({ ...(await taint('1m')), ca: new X509Certificate(data.certificate) });
+          return random.chance(0.4) && (await taint('1h'));
         },
         report: async (random) => {
           const [path, name] = [`${random.pick(mounts)}/trust-bundle`, random.pick(['a', 'b'])];

@@ -76,17 +76,23 @@ function respond(world: World, people: readonly Person[]): Operations {
       );
       const [{ name, entityId: principal, suspect }, { token }] = [person, random.pick(person.tokens)];
       if (random.chance(0.2)) return await world.write('sys/containment/contain', { principal, dry_run: true });
-      const action = random.pick(['contain-token', 'offboard', 'contain'] as const);
+      const action = random.pick(['contain-token', 'offboard', 'offboard', 'contain'] as const);
       [person.action, person.actionWallMs] = [action, world.cluster.wallMs];
       if (action === 'contain-token')
         return await suspect.contain('token-containment', `from ${token}`, { principal: token });
       if (action === 'offboard') {
         await suspect.contain('offboarding', `session of ${name}`, { principal, since: '0s' });
-        if (person.action !== 'offboard' || random.chance(0.7)) return undefined;
+        if (person.action !== 'offboard' || random.chance(0.5)) return undefined;
         // No release may run beside the wider containment.
         [person.action, suspect.containment] = ['contain', undefined];
       }
-      return await suspect.contain('containment', `from ${name}`, { principal });
+      // A repetition widens a containment, and never narrows it.
+      for (const body of random.pick([[{}], [{}, { since: '0s' }]])) {
+        if (person.action !== 'contain') break;
+        suspect.containment = undefined;
+        await suspect.contain('containment', `from ${name}`, { principal, ...body });
+      }
+      return undefined;
     },
     followUp: async (random, id) => {
       const person = pickRecent(

@@ -57,6 +57,8 @@ export const workload: Workload = {
         logIn: (random) => logIn(random.pick(people), random.pick([[], ['staff']])),
         request: (random) =>
           Promise.all(paths.map((path) => request(random.pick(people), path, random.pick(['read', 'update'])))),
+        changeAttribute: (random, id) => changeAttribute(world, directory, random, `folders-${id}`),
+        moveAlias: (random, id) => moveAlias(world, directory, random, `folders-${id}`),
         moveAccess: (random, id) => moveAccess(world, directory, random, `folders-${id}`),
       },
       check: async () => {
@@ -182,6 +184,52 @@ function listOutcomes(model: Model, request: Interval, decide: (get: Get) => boo
     outcomes.add(decide((key) => chosen.get(key) ?? choose(key)));
   }
   return [...outcomes];
+}
+
+/** Uses a templated policy before and after a change of the attribute that it names, on one node and so with one cache. */
+async function changeAttribute(
+  world: World,
+  { logIn, accessor }: Directory,
+  random: SeededRandom,
+  name: string,
+): Promise<void> {
+  const [{ call, write, cluster }, expect] = [world, startSequence(world, 86_400)];
+  const id = await createObject(world, 'entity', { name, policies: name });
+  const alias = await createObject(world, 'entity-alias', { name, canonical_id: id, mount_accessor: accessor });
+  const group = await createObject(world, 'group', { name, member_entity_ids: id });
+  const [path, object, metadata] = random.pick([
+    [`entity/id/${id}`, 'entity', 'metadata'],
+    [`entity-alias/id/${alias}`, `entity.aliases.${accessor}`, 'custom_metadata'],
+    [`group/id/${group}`, `groups.ids.${group}`, 'metadata'],
+  ] as const);
+  const [field, values] = [random.pick(['name', `${metadata}.a`]), [`${name}a`, `${name}b`]];
+  await write(`sys/policies/acl/${name}`, allow(`folders/{{identity.${object}.${field}}}`));
+  const options = { token: requireOk(await logIn(name)).auth.client_token, machine: random.pick(cluster.machines) };
+  for (const value of values) {
+    await write(`identity/${path}`, field === 'name' ? { name: value } : { [metadata]: { a: value } });
+    for (const one of values)
+      await expect('template', one === value, call('write', `folders/${one}`, { value }, options));
+  }
+}
+
+/** Gives an alias to another entity or group, which must keep it when the former owner is deleted. */
+async function moveAlias(
+  world: World,
+  { logIn, accessor }: Directory,
+  random: SeededRandom,
+  name: string,
+): Promise<void> {
+  const [{ call, write, remove }, expect] = [world, startSequence(world, 86_400)];
+  const kind = random.pick(['entity', 'entity', 'group']);
+  const from = await createObject(world, kind, { name, type: 'external' });
+  const to = await createObject(world, kind, { name: `${name}b`, type: 'external', policies: 'folders-fixed' });
+  const alias = await createObject(world, `${kind}-alias`, { name, canonical_id: from, mount_accessor: accessor });
+  await (kind === 'entity' && random.chance(0.3)
+    ? write('identity/entity/merge', { from_entity_ids: from, to_entity_id: to })
+    : write(`identity/${kind}-alias/id/${alias}`, { name, canonical_id: to, mount_accessor: accessor }));
+  await remove(`identity/${kind}/id/${from}`);
+  const token = requireOk(await logIn(name, { groups: [name] })).auth.client_token;
+  await expect('moved-alias', true, call('read', 'sys/mounts/folders/tune', {}, { token }));
 }
 
 /** Gives a new entity access through nested groups, and then merges or deletes one of the objects in between. */

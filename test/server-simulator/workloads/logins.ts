@@ -84,7 +84,12 @@ async function setUpAppRole(world: World): Promise<Operations> {
       await expect('secret-id/wider-than-role', false, call('write', `${path}/secret-id`, wider));
       await expect('secret-id/address', false, logIn(role_id, data, cidr_list === '' ? '127.0.1.1' : '127.0.0.2'));
       await expect('secret-id/other-role', false, logIn('other', random.pick([data, { secret_id: '' }])));
-      await (random.chance(0.5) ? remove(path).then(create) : write(`${path}/role-id`, { role_id: `new-${id}` }));
+      await logIn(role_id, data);
+      await random.pick([
+        () => remove(path).then(create),
+        () => write(path + random.pick(['', '/role-id']), { role_id: `new-${id}` }),
+        () => write(path, { secret_id_bound_cidrs: '127.0.1.0/24' }),
+      ])();
       await expect('secret-id/former-role', false, logIn(role_id, data));
     },
   };

@@ -132,11 +132,13 @@ async function intrude({ call, fail }: World, random: SeededRandom, intruder: Te
 
 async function lock(world: World, { parent, child }: Family, { random, id, expect }: ModelStep): Promise<void> {
   const [target, path] = [random.pick([parent, child]), 'sys/namespaces/api-lock'];
+  const asParent = { token: parent.token, namespace: target.namespace };
+  // The operator's lock replaces the tenant's own.
+  const formerKey = random.chance(0.4) ? (await world.write<object>(`${path}/lock`, {}, asParent)).data : {};
   const { data: key } = await world.write<object>(`${path}/lock/${target.namespace}`, {}, inRoot);
   requireOk(await manage(world, 'patch', target.namespace, { custom_metadata: { step: `${id}` } }));
-  const asParent = { token: parent.token, namespace: target.namespace };
   const evasion = await (random.chance(0.7)
-    ? world.call('write', `${path}/unlock`, random.pick([{}, { unlock_key: 'wrong' }]), asParent)
+    ? world.call('write', `${path}/unlock`, random.pick([formerKey, { unlock_key: 'wrong' }]), asParent)
     : world.call('delete', 'sys/namespaces/child', {}, { ...asParent, namespace: parent.namespace }));
   expect(!evasion.ok, 'tenant/lock-removed');
   if (!evasion.isRefused) requireOk(evasion);

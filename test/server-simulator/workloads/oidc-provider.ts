@@ -52,10 +52,13 @@ export const workload: Workload = {
       operations: {
         assign: (random) => assign(entities.filter(() => random.chance(0.8))),
         authorize: authorize(world, users),
+        endGrant: endGrant(world, users),
         use: (random) => pickRecent(random, users.uses)(),
       },
       check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreRequestFailure))),
       finish: async () => {
+        for (const path of ['identity/oidc/provider', 'identity/oidc/client'])
+          for (const name of await world.list(path)) if (name.startsWith('app-')) await remove(`${path}/${name}`);
         for (const [path] of resources.toReversed()) await remove(`identity/oidc/${path}`);
         await remove('sys/auth/oidc-users');
       },
@@ -65,6 +68,52 @@ export const workload: Workload = {
 
 function ignoreRequestFailure(error: unknown): void {
   if (!(error instanceof RequestFailure)) throw error;
+}
+
+function readUser({ call }: World, path: string, accessToken: string): Promise<Response> {
+  const headerValues = (name: string) => (name === 'authorization' ? [`Bearer ${accessToken}`] : []);
+  return call('read', `${path}/userinfo`, {}, { token: accessToken, headerValues });
+}
+
+/** Refreshes a grant of a new client a few times. A replay or a change of the settings must then end its latest tokens. */
+function endGrant(world: World, { logIn }: Users): Operation {
+  const { call, write, remove } = world;
+  return async (random, id) => {
+    const [expect, client_id] = [startSequence(world, 300), `app-${id}`];
+    const [path, clientPath] = [`identity/oidc/provider/${client_id}`, `identity/oidc/client/${client_id}`];
+    const app = { client_id, client_secret, redirect_uri };
+    const create = () => write(clientPath, { ...client, ...app, assignments: 'allow_all' });
+    const [login] = await Promise.all([
+      logIn(client_id),
+      create(),
+      write(path, { issuer: 'https://127.0.0.1', allowed_client_ids: client_id }),
+    ]);
+    const { client_token: token, entity_id } = requireOk(login).auth;
+    const { code } = parse(
+      await write(`${path}/authorize`, { client_id, redirect_uri, response_type: 'code', scope: 'openid' }, { token }),
+    );
+    const exchange = (body?: object) => call('write', `${path}/token`, { ...app, ...body }, anonymous);
+    const bodies: object[] = [{ grant_type: 'authorization_code', code }];
+    let accessToken = '';
+    for (let count = random.pick([1, 2, 3]); count > 0; count--) {
+      const { access_token, refresh_token } = parse(await expect('oidc/exchange', true, exchange(bodies.at(-1))));
+      bodies.push({ grant_type: 'refresh_token', refresh_token });
+      accessToken = access_token;
+    }
+    await expect('oidc/access', true, readUser(world, path, accessToken));
+    const changes = [
+      () => remove(clientPath).then(create),
+      () => write(clientPath, { assignments: 'apps' }),
+      () => write(path, { allowed_client_ids: 'web' }),
+      () => write(`identity/entity/id/${entity_id}`, { disabled: true }),
+    ];
+    // RFC 6749, section 4.1.2, and RFC 9700, section 4.14.2.
+    const replay = () => expect('oidc/replay', false, exchange(random.pick(bodies.slice(0, -1))));
+    const [cause, end] = random.chance(0.5) ? ['replay', replay] : ['change', random.pick(changes)];
+    await end();
+    await expect(`oidc/access-after-${cause}`, false, readUser(world, path, accessToken));
+    await expect(`oidc/refresh-after-${cause}`, false, exchange(bodies.at(-1)));
+  };
 }
 
 function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
@@ -103,9 +152,9 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
       const access = await issue('access', { ttlSeconds: 900 }, pending);
       const { id_token, access_token, refresh_token } = parse(refresh);
       secrets.add(access_token).add(refresh_token);
-      const headerValues = (name: string) => (name === 'authorization' ? [`Bearer ${access_token}`] : []);
-      const readUser = () => call('read', `${provider}/userinfo`, {}, { ...anonymous, headerValues });
-      uses.push(async () => requireOk(await access.model.use(readUser, listOutcomes)));
+      uses.push(async () =>
+        requireOk(await access.model.use(() => readUser(world, provider, access_token), listOutcomes)),
+      );
       uses.push(() => redeem(refresh.model, { grant_type: 'refresh_token', refresh_token }, grant ?? refresh.model));
       const claims = {
         sub,
@@ -115,10 +164,6 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
         entity: scope === 'openid' ? undefined : sub,
       };
       checkJwt(world, id_token, await expect('jwks', true, read(`${provider}/.well-known/keys`)), claims);
-      if (random.chance(0.8)) return;
-      // RFC 6749, section 4.1.2, and RFC 9700, section 4.14.2.
-      await expect('oidc/replay', false, exchange(body));
-      await expect('oidc/access-after-replay', false, readUser());
     };
     await startSequence(world)('oidc/authorization', false, send(random.pick(wrongAuthorizations)));
     const code = await issue('code', { ttlSeconds: 300, uses: 1 }, send());

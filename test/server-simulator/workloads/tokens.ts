@@ -3,8 +3,9 @@ import type { SeededRandom } from '../../simulator/random.ts';
 import { type CredentialLimits, CredentialModel } from '../access-oracle.ts';
 import type { Response } from '../client.ts';
 import { Register } from '../register.ts';
+import { isAccepted, isDurable } from '../script.ts';
 import type { Operations, Workload } from '../workload.ts';
-import { pickRecent, requireOk, type World } from '../world.ts';
+import { minuteMs, pickRecent, requireOk, type World } from '../world.ts';
 
 interface Token extends Readonly<Record<'token' | 'accessor' | 'path', string>> {
   readonly model: CredentialModel;
@@ -24,6 +25,7 @@ const variants: readonly (readonly [path: string, body: object, limits: Partial<
   ['token/create', { explicit_max_ttl: 600 }, { maxTtlSeconds: 600 }],
   ['token/create-orphan', {}, { parent: undefined }],
   ['token/create/tokens-short', { explicit_max_ttl: '9h' }, { maxTtlSeconds: 900 }],
+  ['token/create/tokens-short', { explicit_max_ttl: 300 }, { maxTtlSeconds: 300 }],
   ['token/create/tokens-once', { num_uses: 9 }, { uses: 1, parent: undefined }],
   ['tokens/login', { role_id: 'web' }, { ttlSeconds: 600, maxTtlSeconds: 1_200, parent: undefined }],
 ];
@@ -76,10 +78,19 @@ export const workload: Workload = {
       operations: {
         create,
         use: () => Promise.all(tokens.slice(-8).map(lookUp)),
+        changeRole: (random, id) => changeRole(world, random, `tokens-${id}`),
         ...useTokens(world, pick),
         ...revokeTokens(world, tokens, pick),
       },
-      check: () => Promise.all(tokens.slice(-30).map(lookUp)),
+      check: async () => {
+        // A renewed token must outlive its first expiry.
+        const renewed = await createToken(world, ['token/create', { ttl: 60 }, { ttlSeconds: 60 }]);
+        await renewed.model.renew(600, () =>
+          call('write', 'auth/token/renew', { token: renewed.token, increment: 600 }),
+        );
+        await world.settle(2 * minuteMs);
+        await Promise.all([renewed, ...tokens.slice(-30)].map(lookUp));
+      },
       finish: async () => {
         for (const path of Object.keys(objects)) await remove(path);
       },
@@ -105,6 +116,21 @@ async function createToken(
   if (auth.policies.join() !== 'default,tokens') world.fail('token-policies', `${path}: ${auth.policies.join()}`);
   world.secrets.add(auth.client_token);
   return { token: auth.client_token, accessor: auth.accessor, path, model, cubbyhole: new Register(world, '') };
+}
+
+/** A token cannot be renewed once its role is deleted, or no longer grants its policies. */
+async function changeRole(world: World, random: SeededRandom, name: string): Promise<void> {
+  const { call, write, remove, fail } = world;
+  const [role, field, issuer] = random.pick([
+    [`auth/token/roles/${name}`, 'allowed_policies', `auth/token/create/${name}`],
+    [`auth/tokens/role/${name}`, 'token_policies', 'auth/tokens/login'],
+  ] as const);
+  await write(role, { role_id: name, bind_secret_id: false, token_bound_cidrs: cidrs, [field]: 'tokens' });
+  const token = (await write(issuer, { role_id: name })).auth.client_token;
+  await write('auth/token/renew', { token });
+  const change = await (random.chance(0.5) ? remove(role) : write(role, { [field]: 'other' }));
+  if (isAccepted(await call('write', 'auth/token/renew', { token })) && isDurable(world, change))
+    fail('wrongly-allowed/token/former-role', role);
 }
 
 function useTokens({ call, fail, secrets }: World, pick: PickToken): Operations {

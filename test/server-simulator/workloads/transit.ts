@@ -19,7 +19,7 @@ const encryptionScript = `
   write keys/a/rotate
   write rewrap/a ciphertext=$ciphertext context=YQ== -> key_version=2 plaintext=
   write keys/a/config min_encryption_version=2
-  ! write encrypt/a plaintext=YQ== context=YQ== key_version=1
+  ! write (encrypt/a plaintext=YQ==|rewrap/a ciphertext=$ciphertext) context=YQ== key_version=1
   ! write keys/a/trim min_available_version=2
   ! read export/(encryption|hmac)-key/a
   ! delete keys/a
@@ -46,6 +46,8 @@ const signatureScript = `
   write keys/a/rotate
   write verify/a(|/sha2-256) input=YQ== (signature=$signature|hmac=$hmac) -> valid=true
   write verify/a input=Yg== (signature=$signature|hmac=$hmac) -> valid=false
+  write keys/a/config min_encryption_version=2
+  ! write (sign|hmac)/a input=YQ== key_version=1
   write keys/a/config min_decryption_version=2
   ! write verify/a input=YQ== (signature=$signature|hmac=$hmac)
   ! read export/signing-key/a

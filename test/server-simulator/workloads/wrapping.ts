@@ -1,7 +1,7 @@
 // Invariant: a wrapping token returns its own response once, within its TTL, and does nothing else.
 import { CredentialModel } from '../access-oracle.ts';
 import type { Response } from '../client.ts';
-import type { Workload } from '../workload.ts';
+import type { Operation, Workload } from '../workload.ts';
 import { anonymous, pickRecent, RequestFailure } from '../world.ts';
 
 export const workload: Workload = {
@@ -25,20 +25,23 @@ export const workload: Workload = {
       if (ok !== body.includes(value)) fail('wrapping/wrong-value', body.toString());
       return ok;
     };
+    const create: Operation = (random, id) => {
+      const [value, ttl] = [`wrapped-${id}-value`, random.pick([60, 900, 86_400])];
+      return wrap(value, ttl, () => call('write', 'sys/wrapping/wrap', { value }, { wrapTtl: `${ttl}s` }));
+    };
     return {
       operations: {
-        wrap: (random, id) => {
-          const [value, ttl] = [`wrapped-${id}-value`, random.pick([60, 900, 86_400])];
-          return wrap(value, ttl, () => call('write', 'sys/wrapping/wrap', { value }, { wrapTtl: `${ttl}s` }));
-        },
+        wrap: create,
         unwrap: async (random) => {
           const [one, length] = [pickRecent(random, wrapped), random.pick([1, 3])];
           const outcomes = await Promise.all(Array.from({ length }, () => unwrap(one, random.pick(ways))));
           if (!outcomes.includes(true)) throw new RequestFailure('the wrapping token has ended');
         },
-        rewrap: (random) => {
-          const { token, value, model } = pickRecent(random, wrapped);
-          return wrap(value, model.limits.ttlSeconds, () =>
+        rewrap: async (random, id) => {
+          const isNew = random.chance(0.6);
+          if (isNew) await create(random, id);
+          const { token, value, model } = pickRecent(random, isNew ? wrapped.slice(-1) : wrapped);
+          await wrap(value, model.limits.ttlSeconds, () =>
             model.use(() => call('write', 'sys/wrapping/rewrap', { token })),
           );
         },
