@@ -74,7 +74,7 @@ export const workload: Workload = {
       finish: async () => {
         for (const path of ['identity/entity/name', 'identity/group/name', 'sys/policies/acl'])
           for (const name of await list(path)) if (name.startsWith('folders')) await remove(`${path}/${name}`);
-        for (const table of ['auth', 'mounts']) await remove(`sys/${table}/folders`);
+        for (const path of ['auth/folders', 'mounts/folders', 'mounts/homes']) await remove(`sys/${path}`);
       },
     };
   },
@@ -102,7 +102,7 @@ async function createObject({ write }: World, kind: string, body: object): Promi
 
 async function createDirectory(world: World): Promise<Directory> {
   const login = await createJwtLogin(world, 'folders');
-  await world.write('sys/mounts/folders', { type: 'kv' });
+  for (const mount of ['folders', 'homes']) await world.write(`sys/mounts/${mount}`, { type: 'kv' });
   for (const path of paths) await world.write(`folders/${path}`, { value: 1 });
   await world.write('sys/policies/acl/folders-fixed', allow('sys/mounts/folders/tune'));
   const createAliased = async (kind: string, name: string, body = {}): Promise<Person> => {
@@ -203,12 +203,12 @@ async function changeAttribute(
     [`group/id/${group}`, `groups.ids.${group}`, 'metadata'],
   ] as const);
   const [field, values] = [random.pick(['name', `${metadata}.a`]), [`${name}a`, `${name}b`]];
-  await write(`sys/policies/acl/${name}`, allow(`folders/{{identity.${object}.${field}}}`));
+  await write(`sys/policies/acl/${name}`, allow(`homes/{{identity.${object}.${field}}}`));
   const options = { token: requireOk(await logIn(name)).auth.client_token, machine: random.pick(cluster.machines) };
   for (const value of values) {
     await write(`identity/${path}`, field === 'name' ? { name: value } : { [metadata]: { a: value } });
     for (const one of values)
-      await expect('template', one === value, call('write', `folders/${one}`, { value }, options));
+      await expect('template', one === value, call('write', `homes/${one}`, { value }, options));
   }
 }
 
