@@ -176,7 +176,8 @@ export class SimulatedCluster {
       if (!(error instanceof LockstepError)) throw error;
       log.warn('not-joined', { reason: error.message });
       machine.needsInvitation = true;
-      return this.#kill(machine);
+      this.#kill(machine);
+      return undefined;
     }
     await finishPromotion(machine.config, log, system.wallMs());
     const restart = (): void =>

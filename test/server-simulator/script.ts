@@ -54,6 +54,8 @@ export async function runRootScript(world: World, random: SeededRandom, name: st
  * @throws {RequestFailure} For any other error, which a fault may have caused.
  */
 export function isAccepted(response: Response): boolean {
+  // A new key is refused with 400 while the standby region lags.
+  if (response.errors?.[0]?.startsWith('standby region') === true) requireOk(response);
   return ![400, 404].includes(response.status) && requireOk(response).ok;
 }
 
