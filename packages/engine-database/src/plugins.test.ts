@@ -44,6 +44,27 @@ test('leases, renews and drops accounts through a script plugin', async () => {
   }
 });
 
+test('updates a connection and tests a role while a root rotation is unfinished', async () => {
+  const admin = { username: 'admin', password: 'change-me' };
+  const ledger = await startLedger(admin);
+  const engine = tryEngine(database, { random: randomBytes, databasePlugins: [{ name: 'ledger', path, sha256 }] });
+  try {
+    await engine.request('write', 'config/books', { plugin_name: 'ledger', address: ledger.address, ...admin });
+    await engine.request('write', 'roles/clerk', { db_name: 'books', creation_statements: ['read:orders'] });
+    const rotation = await engine.decide('write', 'rotate-root/books');
+    engine.record(rotation);
+    // The database has the new password, but the cluster does not record the result.
+    await rotation.effect?.(engine.call());
+
+    await engine.request('write', 'config/books', { allowed_roles: 'clerk' });
+    expect((await engine.request('write', 'try/books/clerk')).data).toMatchObject({ success: true });
+    await expect(engine.request('write', 'config/books', admin)).rejects.toThrow('refused the login');
+  } finally {
+    await engine.close();
+    await ledger.stop();
+  }
+});
+
 test('issues RSA key and client certificate credentials through a Vault plugin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-keyed-'));
   const ca = await createTestCa();

@@ -1,5 +1,5 @@
 import { unescape } from 'node:querystring';
-import type { CachedMountResource } from '@lockstep/contract/engine';
+import type { CachedMountResource, Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withDatabaseDriverErrors } from '@lockstep/contract/driver-errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -165,6 +165,21 @@ export async function withTemporaryDatabase<T>(
     return await work(database);
   } finally {
     await database.close();
+  }
+}
+
+/**
+ * Logs in with a new session. If the login fails during a root rotation, retries with the pending password.
+ *
+ * @returns The connection with the password that the database accepted.
+ */
+export async function verifyLogin(call: Call, connection: Connection): Promise<Connection> {
+  try {
+    await withTemporaryDatabase(call, connection, (database) => database.verify(call.signal));
+    return connection;
+  } catch (error) {
+    if (!(error instanceof LoginRefused) || connection.nextPassword === undefined) throw error;
+    return await verifyLogin(call, { ...connection, password: connection.nextPassword, nextPassword: undefined });
   }
 }
 

@@ -22,7 +22,7 @@ import {
   getNextRotationMs,
   emptyRotationPlan,
 } from '../rotations/rotation-plan.ts';
-import { prefixErrorMessage, withTemporaryDatabase } from './open-databases.ts';
+import { openDatabase, prefixErrorMessage, verifyLogin } from './open-databases.ts';
 
 /**
  * Creates a connection or updates the provided fields. Verifies the login first, unless `verify_connection` is false.
@@ -73,7 +73,9 @@ export async function writeConnection(
   if (before !== undefined) requireStaticRoleStillRotates(before, changed);
   if (hasAutomaticRotation(plan)) requireRotatableRootPassword(changed);
   checkUsernameTemplate(readStringSetting(details, 'username_template'));
-  await validateConnection(call, changed, fields.verify_connection);
+  // A pending password must not hide that the provided one is wrong.
+  const nextPassword = provided === '' ? changed.nextPassword : undefined;
+  await validateConnection(call, { ...changed, nextPassword }, fields.verify_connection);
   const hasMarkKey = call.state.get(usernameHmacSecretStorageKey) !== undefined;
   return {
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
@@ -107,9 +109,7 @@ function mergeDetails(before: Connection | undefined, provided: JsonObject): Jso
 
 async function validateConnection(call: Call, connection: Connection, shouldVerify: boolean): Promise<void> {
   try {
-    await withTemporaryDatabase(call, connection, async (database) => {
-      if (shouldVerify) await database.verify(call.signal);
-    });
+    await (shouldVerify ? verifyLogin(call, connection) : openDatabase(call, connection).close());
   } catch (error) {
     // During verification, an unreachable database is a configuration error: return 400, as Vault does.
     if (error instanceof LockstepError && error.code === 'unavailable')

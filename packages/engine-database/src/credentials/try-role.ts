@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
-import { openDatabase, withTemporaryDatabase } from '../connections/open-databases.ts';
+import { openDatabase, verifyLogin } from '../connections/open-databases.ts';
 import { isUnsent } from '../connections/unsent-error.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { accountExpiryGracePeriodMs, roleTestTtlSeconds } from '../limits.ts';
@@ -33,15 +33,17 @@ export async function testDatabaseRole(
   const role = requireRoleForCredentialRequest(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
-  const connection = requireConnectionForRole(call, role);
+  let connection = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   // Connect before recording the lease, which could not be revoked while the database refuses connections.
-  const failure = await withTemporaryDatabase(call, connection, (database) => database.verify(call.signal)).catch(
-    (error: unknown) => error,
-  );
-  if (isUnsent(failure)) {
-    const steps = [{ step: 'create', error: failure.message, statements: [] }];
-    return { reply: { data: { username, success: false, steps } } };
+  try {
+    connection = await verifyLogin(call, connection);
+  } catch (error) {
+    // The first step reports any other error.
+    if (isUnsent(error)) {
+      const steps = [{ step: 'create', error: error.message, statements: [] }];
+      return { reply: { data: { username, success: false, steps } } };
+    }
   }
   return {
     facts: [fact],
