@@ -53,7 +53,8 @@ export const workload: Workload = {
         assign: (random) => assign(entities.filter(() => random.chance(0.8))),
         authorize: authorize(world, users),
         endGrant: endGrant(world, users),
-        use: (random) => pickRecent(random, users.uses)(),
+        // The last two are usually unused. An earlier one is often a replay, which ends its grant.
+        use: (random) => pickRecent(random, users.uses.slice(random.pick([-2, -2, 0])))(),
       },
       check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreRequestFailure))),
       finish: async () => {
