@@ -144,6 +144,17 @@ async function exhaustTokenLimit(): Promise<void> {
   onTestFinished(() => setLimit(0));
 }
 
+test('deletes the limit of a former leader once it has lapsed', async () => {
+  const sweep = async (): Promise<readonly string[]> => {
+    await sweepExpiredRecords(node.runtime, performance.now() + 10_000);
+    return await node.runtime.state(internalMountId).keys({ prefix: 'issuance-', limit: 10 });
+  };
+  await exhaustTokenLimit();
+  expect(await sweep()).toEqual(['issuance-limit/tokens']);
+  node.clock.advance(3_000);
+  expect(await sweep()).toEqual([]);
+});
+
 const getError = (pending: Promise<unknown>): Promise<string> => pending.then(() => 'none', String);
 
 test('does not reveal the correct password to concurrent guesses that reach the lockout', async () => {

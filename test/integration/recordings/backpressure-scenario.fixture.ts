@@ -4,7 +4,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const facts: readonly HostFact[] = [
-  { type: 'issuanceLimitSet', group: 'kept/', allowance: 5, untilMs: 1 },
+  { type: 'issuanceLimitSet', group: 'kept/', allowance: 5, untilMs: Date.UTC(2100, 0) },
   { type: 'issuanceCounted', group: 'kept/' },
   { type: 'issuanceLimitSet', group: 'removed/', allowance: 5, untilMs: 1 },
   { type: 'issuanceCounted', group: 'removed/' },

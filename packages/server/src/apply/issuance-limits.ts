@@ -51,6 +51,18 @@ export async function listIssuanceLimits(
   return keys.flatMap((key) => readIssuanceLimit(internal, key.slice(limitStoragePrefix.length), nowMs) ?? []);
 }
 
+/** Lists the limits that have lapsed, among the first `limit` stored ones, each with the key and version of its record. */
+export async function listLapsedIssuanceLimits(
+  internal: ReadableState,
+  nowMs: number,
+  limit: number,
+): Promise<readonly { readonly group: string; readonly key: string; readonly version: number }[]> {
+  const keys = await internal.keys({ prefix: limitStoragePrefix, limit });
+  return keys
+    .map((key) => ({ group: key.slice(limitStoragePrefix.length), key, version: internal.version(key) }))
+    .filter(({ group }) => readIssuanceLimit(internal, group, nowMs) === undefined);
+}
+
 /** Replaces a group's limit and resets its count. A limit with `untilMs` 0 is removed. */
 export function applyIssuanceLimit(internal: WritableState, limit: IssuanceLimitSet): undefined {
   internal.delete(issuanceCountStorageKey(limit.group));

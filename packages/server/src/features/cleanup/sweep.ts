@@ -6,7 +6,7 @@ import { getPausedPromotionMs } from '../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { getTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
+import { getTokenIssuanceGroup, listLapsedIssuanceLimits } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
 import { recordDependentsPage, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
@@ -36,6 +36,7 @@ const steps: readonly (readonly [job: string, prepare: (round: Round) => Promise
   ['the removal of invalid tokens', prepareInvalidatedTokens],
   ['the cleanup after revoked tokens', prepareDependents],
   ["the cleanup of the root namespace's mounts", prepareMounts],
+  ['the removal of lapsed issuance limits', prepareIssuanceLimits],
 ];
 
 export function newSweepCursor(): SweepCursor {
@@ -144,6 +145,20 @@ async function prepareMounts(round: Round): Promise<Commit> {
     keys: await recordBatches(round, [...mounts, { facts, expects: [], keys: 0 }]),
     isMore: mounts.some(({ keys }) => keys > 0),
   });
+}
+
+/** A leader lifts only the limits that it has set. Those of a former leader or a restored backup lapse instead. */
+async function prepareIssuanceLimits(round: Round): Promise<Commit> {
+  const { runtime, range } = round;
+  const lapsed = await listLapsedIssuanceLimits(runtime.state(internalMountId), range.nowMs, keysPerExpirySweepMax);
+  const batches = lapsed.map(
+    ({ group, key, version }): ConditionalBatch => ({
+      facts: [toHostFactRecord(runtime, { type: 'issuanceLimitSet', group, allowance: 0, untilMs: 0 })],
+      expects: [{ kind: 'unchanged', mount: internalMountId, key, version }],
+      keys: 1,
+    }),
+  );
+  return async () => ({ keys: await recordBatches(round, batches), isMore: false });
 }
 
 function groupByIssuanceGroup(
