@@ -25,7 +25,7 @@ const [plugin_name, connection_url] = [
   'postgresql-database-plugin',
   'postgresql://{{username}}:{{password}}@127.0.0.1/a',
 ];
-const connection = { plugin_name, connection_url, username: 'admin', password: 'initial', allowed_roles: '*' };
+const connection = { plugin_name, connection_url, username: 'admin', password: 'first-password', allowed_roles: '*' };
 
 const script = `
   write import/config/a plugin_name=${plugin_name} connection_url=${connection_url} username=a password=a allowed_roles=a
