@@ -75,7 +75,7 @@ export function handleVote(core: RaftState, request: MessageOf<'vote' | 'pre-vot
   // A granted vote carries the request's term, which for a pre-vote is a future term. A rejection carries this node's
   // term.
   const term = isGranted ? request.term : core.term;
-  const known = { commit: core.log.commit, commitTerm: core.log.termAt(core.log.commit) ?? Term(0) };
+  const known = getCommitHint(core);
   core.messagesAfterPersist.push({ type, from: core.id, to: request.from, term, rejected: !isGranted, ...known });
   if (isGranted && request.type === 'vote') {
     core.electionElapsed = 0;
@@ -86,6 +86,7 @@ export function handleVote(core: RaftState, request: MessageOf<'vote' | 'pre-vot
 /** Records a vote or pre-vote reply. Only the first reply from each node counts. */
 export function handleVoteReply(core: RaftState, reply: MessageOf<'vote-reply' | 'pre-vote-reply'>): void {
   learnCommit(core, reply);
+  shareCommit(core, reply);
   const expectedReply = {
     follower: undefined,
     'pre-candidate': 'pre-vote-reply',
@@ -104,6 +105,23 @@ export function handleVoteReply(core: RaftState, reply: MessageOf<'vote-reply' |
 function learnCommit(core: RaftState, { commit, commitTerm }: CommitIndexHint): void {
   if (commit !== undefined && commitTerm !== undefined && core.log.matches(commit, commitTerm))
     core.log.commitTo(commit);
+}
+
+/**
+ * Sends the commit index to a peer that has refused its vote, and may not know that this node's membership is committed.
+ * A promoted learner with the longest log would otherwise neither campaign nor let another node win.
+ *
+ * The message is a refused pre-vote, which every version accepts in any role, and which binds neither node.
+ */
+export function shareCommit(core: RaftState, reply: MessageOf<'vote-reply' | 'pre-vote-reply'>): void {
+  if (!reply.rejected || reply.commit === undefined || core.leader !== noNodeId) return;
+  if (reply.commit >= Math.min(core.membershipIndex, core.log.commit)) return;
+  const header = { from: core.id, to: reply.from, term: core.term };
+  core.messagesAfterPersist.push({ type: 'pre-vote-reply', ...header, rejected: true, ...getCommitHint(core) });
+}
+
+function getCommitHint({ log }: RaftState): CommitIndexHint {
+  return { commit: log.commit, commitTerm: log.termAt(log.commit) ?? Term(0) };
 }
 
 /** Counts the candidate's own vote once that vote is on disk. `sequence` identifies the last completed write batch. */

@@ -1,6 +1,13 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import { type RaftState, createRaftState, noNodeId, type RaftOptions } from './core.ts';
-import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
+import {
+  campaign,
+  checkQuorum,
+  handleVote,
+  handleVoteReply,
+  handleSelfVotePersisted,
+  shareCommit,
+} from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { tallyVotes } from './quorum.ts';
 import { hasReady, handleEntriesFetchedForApply, takeReady } from './ready.ts';
@@ -351,6 +358,8 @@ function handleLowerTerm(core: RaftState, message: Message): void {
     // Reject explicitly so that the candidate learns the higher term. Otherwise a cluster with mixed pre-vote settings
     // could deadlock.
     core.messagesAfterPersist.push({ type: 'pre-vote-reply', from, to, term, rejected: true });
+  } else if (message.type === 'pre-vote-reply') {
+    shareCommit(core, message);
   }
 }
 

@@ -391,6 +391,38 @@ describe('a campaign', () => {
     expect(cluster.raft(3).role).toBe('leader');
   });
 
+  test.each([
+    ['the same term', 1, 1],
+    ['an earlier term', 2, 1],
+    ['a later term', 1, 2],
+  ])('tells a learner with a longer log and %s that its promotion is committed', (_, ...terms) => {
+    const cluster = new TestCluster([1], { membership: createMembership([1], [2]) });
+    cluster.add(2, { membership: createMembership([1], [2]) });
+    cluster.elect(1);
+    const [leader, { commit }] = [cluster.node(1), cluster.raft(1)];
+    // Node 2 stores its promotion and another entry. The leader commits the first, and loses the second in a crash.
+    cluster.shouldDrop = (message) => message.type === 'append' && message.commit > commit;
+    leader.isDiskSlow = true;
+    leader.raft.proposeMembership(change('auto', addVoter(2)));
+    cluster.settle();
+    leader.raft.propose([encodeText('last')]);
+    cluster.settle();
+    leader.sync(1);
+    cluster.settle();
+    leader.isDiskSlow = false;
+    for (const [at, term] of terms.entries()) {
+      const node = cluster.node(at + 1);
+      node.crash();
+      node.disk.hardState = { ...node.disk.hardState, term: Term(term) };
+      node.restart();
+    }
+    cluster.heal();
+    expect([1, 2].map((id) => getMembership(cluster, id).voters)).toEqual([[1, 2], [1]]);
+    cluster.tick(100);
+    expect(cluster.raft(2).role).toBe('leader');
+    expect(leader.values).toEqual(['last']);
+  });
+
   test('ignores a commit index whose entry is not in the local log', () => {
     const cluster = createElectedCluster();
     cluster.raft(3).campaign();
