@@ -309,13 +309,14 @@ test('issues database credentials and manages their leases', async (context) => 
   const renewed = await call(`${leases}/RenewLease`, { lease_id: shortLease['lease_id'], increment: '2h' });
   for (const { lease_duration } of [shortLease, renewed]) expect(Number(lease_duration)).toBeLessThanOrEqual(60);
 
+  const { username } = await get();
   await write('database/static-roles/app', {
     db_name: 'shop',
-    username: last['username'],
+    username,
     rotation_period: '1h',
   });
   const credentials = await call(`${databases}/GetStaticCredentials`, { role: 'app' });
-  expect(credentials).toMatchObject({ username: last['username'], rotation_period: 3600 });
+  expect(credentials).toMatchObject({ username, rotation_period: 3600 });
   await call(`${databases}/RotateStaticCredentials`, { role: 'app' });
   expect((await call(`${databases}/GetStaticCredentials`, { role: 'app' }))['password']).not.toBe(
     credentials['password'],

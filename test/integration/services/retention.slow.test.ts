@@ -18,7 +18,7 @@ test("a service's deletion removes the entities of its current and former places
   await team.write(path, { owner: 'shop', runs_on: job });
   const current = await readEntityId(await logInAsJob(admin, 'shop-orders'));
   await team.send('DELETE', path);
-  for (const id of [former, current]) expect(await admin.status('GET', `identity/entity/id/${id}`)).toBe(404);
+  for (const id of [former, current]) expect(await admin.status('GET', `identity/entity/id/${String(id)}`)).toBe(404);
 });
 
 test("removing a group's last hosts at once deletes its policy and AppRole", async () => {
