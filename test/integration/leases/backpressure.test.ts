@@ -12,7 +12,7 @@ import { registerOverdueWorkGauges } from '@lockstep/server/features/usage/backl
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
-import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import {
@@ -153,6 +153,17 @@ test('deletes the limit of a former leader once it has lapsed', async () => {
   expect(await sweep()).toEqual(['issuance-limit/tokens']);
   node.clock.advance(3_000);
   expect(await sweep()).toEqual([]);
+});
+
+test('deletes a token that was stored after the sweep had passed its expiry', async () => {
+  const accessor = (await write('auth/token/create', { ttl: '1s', policies: ['default'] })).auth?.accessor;
+  const list = () => node.runtime.state(clusterMounts.token).keys({ prefix: `accessor/${accessor}`, limit: 1 });
+  expect(await list()).toHaveLength(1);
+  node.clock.advance(2_000);
+  const cursor = { ...newSweepCursor(), expired: `due/${String(node.clock.wallMs()).padStart(15, '0')}/other` };
+  do await sweepExpiredRecords(node.runtime, performance.now() + 10_000, cursor);
+  while (cursor.allTokens !== '');
+  expect(await list()).toEqual([]);
 });
 
 const getError = (pending: Promise<unknown>): Promise<string> => pending.then(() => 'none', String);

@@ -45,15 +45,18 @@ export async function findExpiredTokens(
 /**
  * Scans up to `limit` tokens and returns facts that revoke those with:
  * - an invalid ancestor,
- * - no remaining uses, or
+ * - no remaining uses,
+ * - an expiry that `expiryCursor`, the cursor of `findExpiredTokens`, had passed before the token was committed, or
  * - a use count that the snapshot restore at `rollbackMs` may have reset.
  *
  * The returned `next` cursor is '' when the scan is complete.
  */
 export async function findInvalidatedTokens(
   state: ReadableState,
-  { nowMs, from, limit, createdFromMs, rollbackMs = 0 }: SweepRange & { readonly rollbackMs?: number },
+  range: SweepRange & { readonly rollbackMs?: number; readonly expiryCursor?: string },
 ): Promise<TokenSweepBatch> {
+  const { nowMs, from, limit, createdFromMs, rollbackMs = 0, expiryCursor = '' } = range;
+  const sweptMs = expiryCursor === '' ? 0 : parseExpiryFromIndexKey(expiryCursor) - readTotalRewoundMs(state);
   const keys = await state.keys({ prefix: tokenPrefix, limit, ...(from === '' ? {} : { from }) });
   const dead = keys
     .map((key) => key.slice(tokenPrefix.length))
@@ -61,6 +64,10 @@ export async function findInvalidatedTokens(
     .filter((id) => {
       const found = lookupToken(state, id, nowMs);
       if (found.kind === 'alive') return mayTokenUseCountBeRolledBack(found.token, rollbackMs);
+      if (found.reason === 'expired') {
+        const earlier = lookupToken(state, id, sweptMs);
+        return earlier.kind !== 'alive' && earlier.reason === 'expired';
+      }
       return found.reason === 'ancestor' || found.reason === 'used-up';
     });
   const last = keys.at(-1);

@@ -119,6 +119,7 @@ async function prepareInvalidatedTokens(round: Round): Promise<Commit> {
     from: cursor.allTokens,
     limit: tokensScannedPerCleanupMax,
     rollbackMs: runtime.rollback.timeMs,
+    expiryCursor: cursor.expired,
   });
   // Advance the token scan even if its batch fails. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
