@@ -12,10 +12,11 @@ test('a seed has the same trace in another process, whichever seeds ran before i
 });
 
 test('shrinks a failure, and prints the command that replays it', async () => {
-  const options = '--mutant request-body-logged --nodes 1 --rounds 1 --steps 30 --seeds 1';
-  const { output } = await runSimulation(`${options} --shrink secret-exposed/log`);
-  expect(output.match(/^ {2}step /gm)?.length ?? 0).toBeLessThanOrEqual(2);
-  const replay = await runSimulation(/^npm run simulate -- server (.+)/m.exec(output)![1]!);
+  const runPrinted = (text: string) => runSimulation(/npm run simulate -- server (.+)/.exec(text)![1]!);
+  const search = await runSimulation('--mutant request-body-logged --nodes 1 --rounds 1 --steps 30');
+  const { output } = await runPrinted(search.output);
+  expect(output.match(/^ {2}step /gm)?.length).toBeLessThanOrEqual(2);
+  const replay = await runPrinted(output);
   expect(replay.output).toContain('VIOLATION secret-exposed/log');
 });
 
