@@ -1,3 +1,4 @@
+import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -24,13 +25,9 @@ const facts: readonly ServiceFact[] = [
   ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
     { type: 'serviceWritten', name, ...service },
     { type: 'hostGroupWritten', name, services: [name], derived, hasHosts: true },
-    { type: 'serviceTokensRevoked', name, loginMount: 'recorded' },
   ]),
   { type: 'serviceDeleted', name: 'gone' },
   { type: 'hostGroupDeleted', name: 'gone' },
-  // The second revocation has requested a second pass.
-  ...['token', '', ''].map((after): ServiceFact => ({ type: 'tokenScanAdvanced', loginMount: 'recorded', after })),
-  { type: 'revocationExpired', name: 'gone' },
 ];
 
 const ownerFacts: readonly ServiceFact[] = [
@@ -41,6 +38,11 @@ const ownerFacts: readonly ServiceFact[] = [
   { type: 'serviceWritten', name: 'kept', ...service, placeLinks: links, authorLinks: links, movedMs: 2 },
   { type: 'ownerDeleted', name: 'gone' },
   { type: 'editsRetained', key: 'gone', editsJson: '' },
+];
+
+export const serviceCertificateFacts: readonly PkiFact[] = [
+  { type: 'certificateRetained', serial: '5e', untilMs: 4_000_000_000_000 },
+  { type: 'certificateDeleted', serial: '5e' },
 ];
 
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */

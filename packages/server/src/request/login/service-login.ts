@@ -14,11 +14,17 @@ import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
-import { readRevokedMs, readServiceRecord } from '../../apply/services/records.ts';
+import { readServiceRecord } from '../../apply/services/records.ts';
 import { readIdentity } from '../authenticate.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
-import { listServiceLinks, resolveServiceLinks } from '../service-links.ts';
+import {
+  deriveServicePrincipal,
+  findServiceRetirement,
+  isNameReserved,
+  listServiceLinks,
+  resolveServiceLinks,
+} from '../service-links.ts';
 import { readMfaConfigs, readMfaConstraints } from './mfa-constraints.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -49,17 +55,28 @@ export function confineServiceLogin(
   };
   if (grant.alias?.name.toLowerCase().startsWith(serviceAliasPrefix) === true)
     refuse(`an alias that starts with "${serviceAliasPrefix}" belongs to a service`);
-  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(runtime, grant, subject)))
+  for (const { namespace, name } of subjects.flatMap((subject) => listSvidServices(runtime, call, grant, subject)))
     if (namespace !== call.mount.namespace || name !== service?.name)
       refuse("the SVID of a service can log in only to that service's role");
   if (service === undefined) return { grant, subjectFacts: [] };
   const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
-  // Minting records nothing, so a former host can obtain an SVID whose time is later than that of the move.
-  const hasMoved = readRevokedMs(runtime.state(getCallScope(call).mounts.service), service.name) !== undefined;
-  if (hasMoved && !isFromHostGroup(runtime, call, grant, place.hosts))
+  // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
+  const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
+  if ((hasMoved || isFromPredecessor(call, presented, service)) && !isFromHostGroup(runtime, call, grant, place.hosts))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
+}
+
+/** Reports whether an SVID was minted for an earlier service of this name. One that a restore or promotion lost has no retirement. */
+function isFromPredecessor(call: Call, { alias, provenance = [] }: LoginGrant, service: ServiceRecord): boolean {
+  const id = derivePrincipal(call.mount.namespace, 'login', alias?.name ?? '');
+  const own = deriveServicePrincipal(call.mount.namespace, service.name);
+  const createdMs = service.createdMs + call.cluster.time().offsetMs;
+  return (
+    provenance.some(({ principal }) => principal === own) &&
+    provenance.some(({ principal, timeMs }) => principal === id && timeMs < createdMs)
+  );
 }
 
 function refuse(reason: string): never {
@@ -76,9 +93,13 @@ function findLoginService(runtime: Reader, call: Call, grant: LoginGrant): Servi
   return service?.loginMount === call.mount.id ? service : undefined;
 }
 
-/** Finds the current or recently deleted service with a SPIFFE ID. An SVID's link to its ID names the minting namespace. */
+/**
+ * Finds the services with an SVID's SPIFFE ID. The SVID's link to its ID names the minting namespace. Its link to a service
+ * counts even if a restore has lost the service. An SVID that is older than the service has no such link.
+ */
 function listSvidServices(
   runtime: Reader,
+  call: Call,
   { provenance = [] }: LoginGrant,
   id: string,
 ): readonly { readonly namespace: string; readonly name: string }[] {
@@ -88,7 +109,12 @@ function listSvidServices(
     const namespace = parsePrincipal(principal, 'login')?.namespace;
     if (namespace === undefined || principal !== derivePrincipal(namespace, 'login', id)) return [];
     const state = runtime.state(getNamespaceMounts(namespace).service);
-    return (readServiceRecord(state, name) ?? readRevokedMs(state, name)) === undefined ? [] : { namespace, name };
+    const service = deriveServicePrincipal(namespace, name);
+    const isTaken =
+      provenance.some((link) => link.principal === service) ||
+      readServiceRecord(state, name) !== undefined ||
+      isNameReserved(runtime, namespace, name, getLogTimeMs(call));
+    return isTaken ? { namespace, name } : [];
   });
 }
 

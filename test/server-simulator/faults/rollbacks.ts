@@ -1,0 +1,62 @@
+// Restores and rewinds. Oracles accept more after them, so many seeds have none.
+import { Readable } from 'node:stream';
+import type { Response } from '../client.ts';
+import { retry, writeLocally } from '../operator.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { dayMs, inRoot, pickRecent, requireOk, type Rollback, type World } from '../world.ts';
+
+const snapshotPath = 'sys/storage/raft/snapshot';
+
+export const workload: Workload = {
+  isAlways: true,
+  setUp: async (world, choices) => {
+    const snapshots: Response[] = [];
+    const save = async (): Promise<unknown> => snapshots.push(await retry(() => world.read(snapshotPath, {}, inRoot)));
+    const restore: Operation = (random) =>
+      restoreSnapshot(world, pickRecent(random, random.chance(0.8) ? snapshots.slice(-1) : snapshots));
+    const restoreUnderLoad: Operation = async (random, id) => {
+      await save();
+      await sleep(random.pick([200, 1_000, 3_000]));
+      if (random.chance(0.6)) await restore(random, id);
+    };
+    const rewind: Operation = (random) => rewindTime(world, random.pick([0.1, 0.1, 3, 40, 400]) * dayMs);
+    const [hasRestores, hasRewinds] = [choices.chance(0.5), choices.chance(0.2)];
+    return {
+      eachRound: hasRestores ? choices.pick([{ save }, { restoreUnderLoad }]) : {},
+      betweenRounds: { ...(hasRestores && { restore }), ...(hasRewinds && { rewind }) },
+    };
+  },
+};
+
+async function restoreSnapshot({ cluster, rollbacks, call, write }: World, snapshot: Response): Promise<void> {
+  const rollback: Rollback = { kind: 'restore', recoveryPointMs: snapshot.sentMs, endMs: Number.POSITIVE_INFINITY };
+  rollbacks.push(rollback);
+  const upload = { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) };
+  const response = await call('write', snapshotPath, {}, upload);
+  if (response.ok) rollback.endMs = response.receivedMs;
+  if (response.isRefused) rollbacks.splice(rollbacks.indexOf(rollback), 1);
+  else {
+    // Once a later write has committed, a restore with an unknown outcome has taken effect or never will.
+    if (!response.ok) rollback.endMs = (await retry(() => write('sys/rotate', {}, inRoot))).receivedMs;
+    await retry(() => write('sys/leases/resume', {}, inRoot));
+  }
+  requireOk(response, snapshotPath);
+}
+
+/** All machines boot with a wrong clock. The operator corrects it, and rewinds the cluster's time. */
+async function rewindTime(world: World, errorMs: number): Promise<void> {
+  const { cluster, rewindsMs, settle } = world;
+  rewindsMs.push(performance.now());
+  for (const machine of cluster.machines) {
+    cluster.crash(machine);
+    machine.clockErrorMs = errorMs;
+  }
+  await Promise.all(cluster.machines.map((machine) => cluster.start(machine)));
+  await settle();
+  await sleep(4_000);
+  for (const machine of cluster.machines) machine.clockErrorMs = 0;
+  await settle();
+  if (cluster.leader === undefined) throw new Error('a healthy cluster has no leader');
+  await writeLocally(world, cluster.leader, 'sys/time/rewind');
+}

@@ -1,0 +1,29 @@
+import type { ServerMutant } from '../mutant.ts';
+
+export const mutants: readonly ServerMutant[] = [
+  {
+    name: 'host-returns-after-restore',
+    invariant: 'revoked-works/host-removal',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/containment/carryover.ts',
+        from: 'await listRetirements(runtime)',
+        to: '(await listRetirements(runtime)).filter((one) => one.allowsLaterLinks)',
+      },
+    ],
+  },
+  {
+    // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.
+    name: 'svid-works-after-rewind',
+    invariant: 'revoked-works',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/containment/retirement-scanner.ts',
+        from: 'timeMs <= stableMs',
+        to: 'timeMs - 767 * 3_600_000 <= nowMs',
+      },
+    ],
+  },
+];

@@ -1,0 +1,27 @@
+// The only lines of the source that a simulation changes.
+import { patchSources } from '../../support/patch-sources.ts';
+
+const publish = (channel: string, message: string): string =>
+  `$& process.getBuiltinModule('diagnostics_channel').channel('simulation.${channel}').publish(${message});`;
+
+patchSources([
+  // coverage.ts observes facts and routes.
+  {
+    module: '/apply/apply-transaction.ts',
+    from: 'updatePluginMountIndex(writer, record.mount);',
+    to: publish('fact', '[engine.decodeFact ?? hostFacts.decode, record.fact]'),
+  },
+  { module: '/pipeline/handle-request.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
+  // A database in memory has no files to verify.
+  {
+    module: '/log/scan-leveldb.ts',
+    from: 'const names = await listFiles(directory);',
+    to: 'return { files: [], tables: [] };',
+  },
+  // These metrics start real timers, which would outlive a crashed node.
+  { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({ register: this.registry });', to: '' },
+  // A password hash would otherwise cost as much CPU time as 20 requests.
+  { module: '/userpass/limits.ts', from: '19_456', to: '8' },
+  // No node binds its ports.
+  { module: '/src/free-ports.ts', from: '(await tryListen(port)) ?? (await tryListen(0)) ?? port', to: 'port' },
+]);
