@@ -36,6 +36,9 @@ beforeAll(async () => {
   saved.accessor = String(await admin.read('data.accessor', 'sys/auth/userpass'));
   saved.ca = String(await admin.read('data.certificate', 'pki/cert/ca'));
   saved.sshKey = await admin.writeFor('data.public_key', 'ssh/config/ca', { key_type: 'ed25519' });
+  // The first block in a cluster's life repeats every write in flight once (`hasBlocksKey`), so it precedes the counts.
+  await admin.write('sys/services/shop-first', { owner: 'shop', runs_on: job });
+  await admin.send('DELETE', 'sys/services/shop-first');
 });
 
 afterAll(async () => {
