@@ -2,6 +2,7 @@ import type { AuditChainHeadPublisherOptions } from './audit/head-publisher.ts';
 import type { AuditRouteOptions } from './audit/device-routes.ts';
 import type { Carryover, RecordRules } from '../request/record-rules.ts';
 import type { CeremonyRequestHandler } from './seals/ceremony-rpc.ts';
+import type { EdgeSupplier } from '../request/access-edges.ts';
 import type { ExternalSignerOptions } from './external-keys/external-signer.ts';
 import type { FixedPathEngineMount } from '../request/runtime-features.ts';
 import type { LeaderTask } from '../background/leader-tasks.ts';
@@ -33,6 +34,8 @@ interface FeatureMembers<Node> {
   readonly records: readonly RecordRules<Node>[];
   readonly routes?: (node: Node) => readonly RouteSet[];
   readonly nodeRoutes?: readonly NodeRoute<Node>[];
+  /** The feature's part of the access graph. */
+  readonly edges?: readonly EdgeSupplier[];
   readonly leaderTasks?: (node: Node) => readonly LeaderTask[];
   /** Registers gauges and counters. */
   readonly gauges?: (node: Node) => void;

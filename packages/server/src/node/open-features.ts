@@ -81,6 +81,7 @@ export class NodeFeatures {
       })),
       nodeRoutes,
       records: [...new Set(features.flatMap(({ records }) => records))],
+      edges: features.flatMap(({ edges = [] }) => edges),
       forward: (request, context) => forwardRequest(forwarding, request, context),
       externalTokens: {
         getResolvedToken: (request) => forwarding.getResolvedToken(request),

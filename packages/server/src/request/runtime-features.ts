@@ -20,6 +20,8 @@ export interface RuntimeFeatures {
   /** The routes that the node serves before the pipeline. */
   readonly nodeRoutes: RouteTable<NodeRouteDescription>;
   readonly records: readonly RecordRules[];
+  /** Each feature's `EdgeSupplier`s. That type depends on this one, so only `AccessGraph` names it. */
+  readonly edges: readonly object[];
   /**
    * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
    * audited, or undefined if this cluster should handle the request.

@@ -8,6 +8,7 @@ import { defineMemberFlush } from './uses/flush-members.ts';
 import { expirySweepIntervalMs, expirySweepTimeoutMs } from '../../limits.ts';
 import { lastUseFlushTimeoutMs, useCollectIntervalMs } from '../../apply/inventory/limits.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
+import { membershipEdges } from './graph/identity-edges.ts';
 
 export const inventoryFeature: Feature<{ readonly useWriter: UseWriter; readonly flushMembers: FlushMembers }> = {
   records: [{ mount: 'uses', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' }],
@@ -16,6 +17,7 @@ export const inventoryFeature: Feature<{ readonly useWriter: UseWriter; readonly
     const useWriter = new UseWriter({ ...node, wasInterrupted, onFault: (error) => logFault(node, error) });
     return { useWriter, flushMembers: defineMemberFlush(node, node.runtime, useWriter) };
   },
+  edges: [membershipEdges],
   routes: (node) => [{ engine: createAccessReportRoutes(node.runtime, node.flushMembers), isNamespaced: true }],
   leaderTasks: ({ runtime }) => {
     const sweeper = new UseSweeper(runtime);

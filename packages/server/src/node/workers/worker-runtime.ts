@@ -128,6 +128,9 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
     get plugins() {
       return requireMainThread();
     },
+    get edges() {
+      return requireMainThread();
+    },
     signWithExternalKey: (request, signal) => main.signWithExternalKey(request, signal),
   };
 }

@@ -11,6 +11,7 @@ import { getRecordScope, readScope, type Scope } from '../../../request/scope.ts
 import type { Grant } from '../grants.ts';
 import type { PageRange } from './pages.ts';
 import type { Visibility } from './visibility.ts';
+import type { AccessGraph } from '../graph/access-graph.ts';
 
 /** The inputs and caches of one report. */
 export interface ReportContext {
@@ -20,6 +21,7 @@ export interface ReportContext {
   readonly scope: Scope;
   /** The current state, with an ACL cache of the report's own, so that it evicts no ACL that requests need. */
   readonly current: PermissionSource;
+  readonly graph: AccessGraph;
   readonly visibility: Visibility;
   readonly range: PageRange;
   /** The start of the period. */

@@ -14,6 +14,7 @@ import { formatTime, type ReportContext } from './context.ts';
 import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault } from './limits.ts';
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
+import { AccessGraph } from '../graph/access-graph.ts';
 
 export interface ReportDependencies {
   readonly runtime: Runtime;
@@ -62,6 +63,7 @@ async function buildInTurn(
     call,
     scope,
     current,
+    graph: new AccessGraph(runtime, call, pace),
     visibility,
     range: fields,
     startMs,

@@ -1,0 +1,96 @@
+// The edges of services and host groups in the access graph.
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { resolveNeeds } from '@lockstep/service/needs';
+import { parseDefinition } from '@lockstep/service/parse-definition';
+import { getNamedRolePath } from '@lockstep/service/pki-role';
+import { ServiceError } from '@lockstep/service/service-error';
+import type { DerivedReference } from '../../apply/services/facts.generated.ts';
+import { hostGroupPrefix, readHostGroup, servicePrefix } from '../../apply/services/records.ts';
+import type { AccessEdge, AccessNode, EdgeContext, EdgeSupplier } from '../../request/access-edges.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { Scope } from '../../request/scope.ts';
+import { getScanState } from '../inventory/credentials.ts';
+import { listDerivedPaths } from './derived-objects.ts';
+import { createMountFinder } from './environment.ts';
+import { readService, type StoredService } from './read-services.ts';
+import { findServiceAlias } from './service-entity.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+
+/** A host group runs its services. Both log in with their derived role, and a service also as its entity. */
+export const serviceLoginEdges: EdgeSupplier = {
+  kinds: ['runs', 'logs-in-as'],
+  async *list(context, scope) {
+    const reader = untrack(context);
+    for (const { node: from, derived, service } of await context.readOnce(readDefinitions, scope)) {
+      for (const name of listDerivedPaths(reader, scope, derived))
+        if (name.startsWith('auth/')) yield { kind: 'logs-in-as', from, to: { kind: 'role', scope, name } };
+      if (service === undefined) continue;
+      const alias = findServiceAlias(reader, scope, service);
+      if (alias !== undefined) yield { kind: 'logs-in-as', from, to: { kind: 'entity', scope, name: alias.ownerId } };
+      const place = service.definition.runs_on;
+      if ('hosts' in place) yield { kind: 'runs', from: { kind: 'host-group', scope, name: place.hosts }, to: from };
+    }
+  },
+};
+
+/** Services and host groups depend on their derived objects. A service and its owner depend on the service's needs. */
+export const serviceDependencyEdges: EdgeSupplier = {
+  kinds: ['depends-on'],
+  async *list(context, scope) {
+    const reader = untrack(context);
+    for (const { node, derived, service } of await context.readOnce(readDefinitions, scope)) {
+      for (const path of listDerivedPaths(reader, scope, derived)) yield buildDependency(node, path);
+      if (service !== undefined) yield* iterateNeedEdges(reader, node, service);
+    }
+  },
+};
+
+function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredService): Generator<AccessEdge> {
+  const { scope } = from;
+  const group = findGroupByName(reader.state(scope.mounts.identity), service.definition.owner);
+  const owner = group && ({ kind: 'group', scope, name: group.id } as const);
+  if (owner !== undefined) yield { kind: 'depends-on', from, to: owner };
+  for (const need of resolveNeeds(
+    parseDefinition(service.name, service.definition),
+    createMountFinder(reader, scope),
+  )) {
+    if (need instanceof ServiceError) continue;
+    const { apiPath, capability } = need;
+    if (owner !== undefined) yield { ...buildDependency(owner, apiPath), capability };
+    // A service issues certificates from its own copy of the role.
+    yield need.kind === 'certificate'
+      ? buildDependency(from, getNamedRolePath(need))
+      : { ...buildDependency(from, apiPath), capability };
+  }
+}
+
+function buildDependency(from: AccessNode, path: string): AccessEdge {
+  return { kind: 'depends-on', from, to: { kind: 'path', scope: from.scope, name: path } };
+}
+
+/** A service or a host group. */
+interface Definition {
+  readonly node: AccessNode;
+  readonly derived: readonly DerivedReference[];
+  readonly service?: StoredService;
+}
+
+async function readDefinitions(context: EdgeContext, scope: Scope): Promise<readonly Definition[]> {
+  const reader = untrack(context);
+  const state = reader.state(scope.mounts.service);
+  const found: Definition[] = [];
+  for await (const key of scanKeys(state, servicePrefix)) {
+    const service = readService(reader, scope, key.slice(servicePrefix.length));
+    if (service)
+      found.push({ node: { kind: 'service', scope, name: service.name }, derived: service.derived, service });
+  }
+  for await (const key of scanKeys(state, hostGroupPrefix)) {
+    const group = readHostGroup(state, key.slice(hostGroupPrefix.length));
+    if (group) found.push({ node: { kind: 'host-group', scope, name: group.name }, derived: group.derived });
+  }
+  return found;
+}
+
+const untrack = ({ runtime }: EdgeContext): Reader => ({ state: (mount) => getScanState(runtime, mount) });

@@ -1,0 +1,58 @@
+// The nodes and edges of the access graph, which `features/inventory/graph` searches. See docs/design/access-inventory.md.
+import type { Capability } from '@lockstep/contract/engine';
+import type { Requester } from './nested-requests.ts';
+import type { EngineRunner } from './runtime-interfaces.ts';
+import type { Scope } from './scope.ts';
+
+/**
+ * An object of one namespace. It need not exist.
+ *
+ * - `entity`, `group`: `name` is the ID.
+ * - `host`, `host-group`, `service`, `policy`: `name` is the name.
+ * - `role`: `name` is the API path of a role, user or group of an auth method.
+ * - `path`: `name` is an API path. That of a mount ends in a slash.
+ * - `request`: whoever may send a request to the API path `name`.
+ */
+export interface AccessNode {
+  readonly kind: 'entity' | 'group' | 'host' | 'host-group' | 'service' | 'policy' | 'role' | 'path' | 'request';
+  readonly scope: Scope;
+  readonly name: string;
+}
+
+export type EdgeKind = 'logs-in-as' | 'member-of' | 'can-issue' | 'runs' | 'can-redefine' | 'depends-on';
+
+/** `from` can obtain the access of `to`. A `depends-on` edge means instead that `from` fails without `to`. */
+export interface AccessEdge {
+  readonly kind: EdgeKind;
+  readonly from: AccessNode;
+  readonly to: AccessNode;
+  /** Completes "only if …". An edge without a condition can be followed. */
+  readonly condition?: string | undefined;
+  /** For `depends-on`, the capability that the policies of `from` must grant on the path. */
+  readonly capability?: Capability | undefined;
+}
+
+export type Edges = Iterable<AccessEdge> | AsyncIterable<AccessEdge>;
+
+/** Derives edges from the state. A feature registers it in `Feature.edges`. Each edge comes from `list`, or from the other two. */
+export interface EdgeSupplier {
+  /** A search for other kinds does not call the supplier. */
+  readonly kinds: readonly EdgeKind[];
+  /** Yields all edges within a namespace. A graph calls it once, and indexes the result. */
+  readonly list?: (context: EdgeContext, scope: Scope) => Edges;
+  /** Yield the edges of one node, for edges that have an index, cross namespaces or are too many to list. */
+  readonly listFrom?: (context: EdgeContext, node: AccessNode) => Edges;
+  readonly listTo?: (context: EdgeContext, node: AccessNode) => Edges;
+}
+
+export interface EdgeContext {
+  readonly runtime: EngineRunner;
+  readonly requester: Requester;
+  /** Lets the event loop run, and throws once the search is canceled. A loop that may yield no edge must await it. */
+  readonly pace: () => Promise<void>;
+  /** Returns the result of `read` for a namespace, and calls it only once for each graph. */
+  readonly readOnce: <T>(read: (context: EdgeContext, scope: Scope) => Promise<T>, scope: Scope) => Promise<T>;
+}
+
+/** Returns a string that identifies a node in all namespaces. */
+export const getNodeKey = ({ kind, scope, name }: AccessNode): string => `${kind} ${scope.id} ${name}`;
