@@ -1,6 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
 import type { RuntimeFeatures } from '@lockstep/server/request/runtime-features';
-import { observeHost } from '../integration/namespaces/tenants.fixture.ts';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
@@ -16,9 +15,8 @@ let node: TestNode;
 let features: RuntimeFeatures;
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startTestNode();
-  ({ features } = observed.runtime());
+  ({ features } = node.runtime);
   const enable = async (path: string, type: string): Promise<void> =>
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
   for (const kind of listMountTypes('secret')) await enable(`sys/mounts/${kind}`, kind);

@@ -55,11 +55,6 @@ export const tidyExceptions: readonly TidyException[] = [
     path: 'test/integration/access/grants.test.ts',
     because: 'records the calls that a real node creates, and replaces nothing',
   },
-  {
-    rule: 'mocks',
-    path: 'test/integration/namespaces/tenants.fixture.ts',
-    because: 'finds the Host of a real node, and replaces nothing',
-  },
 
   {
     rule: 'file-name',

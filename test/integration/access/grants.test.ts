@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
-import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
 
 let node: TestNode;
@@ -18,9 +18,8 @@ let runtime: Runtime;
 beforeAll(async () => {
   node = await startTestNode();
   root = new Session(node, node.rootToken);
-  const observer = observeHost();
   await mountEveryEngine(node);
-  runtime = observer.runtime();
+  runtime = node.runtime;
 });
 afterAll(() => node.close());
 

@@ -9,19 +9,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { countPoints, createToken, PluginDirectory } from '../plugins/scripted-mounts.fixture.ts';
 
-const observed = observeHost();
 const directory = new PluginDirectory();
 let node: TestNode;
 let plugin: ScriptedPlugin;
-let runtime: ReturnType<typeof observed.runtime>;
+let runtime: TestNode['runtime'];
 
 beforeAll(async () => {
   node = await startTestNode({ settings: directory.settings });
   plugin = await directory.mount(node, 'acme');
-  runtime = observed.runtime();
+  runtime = node.runtime;
   await directory.mount(node, 'corp', { type: 'auth' });
   await node.data('POST', 'sys/mounts/database', { type: 'database' });
 });

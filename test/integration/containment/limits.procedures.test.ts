@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { observeHost, Session } from '../namespaces/tenants.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant, job } from '../services/team.fixture.ts';
 
 test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
@@ -50,9 +50,9 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
 test('a team that creates and deletes services leaves room for the invitations of hosts', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
-  const [root, observed] = [new Session(node, node.rootToken), observeHost()];
+  const root = new Session(node, node.rootToken);
   const { admin, team } = await createShopTenant(root, 'shop');
-  const runtime = observed.runtime();
+  const { runtime } = node;
   const tenant = String(await root.read('data.id', 'sys/namespaces/shop'));
   const retirement = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant } as const;
   for (let done = 0; done < 30_000; done += 1000) {

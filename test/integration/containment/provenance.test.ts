@@ -10,12 +10,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { Client, createCsr, setUpFleet } from './fleet.fixture.ts';
 
-const observed = observeHost();
 const node = await startTestNode({ hasTls: true });
-const { features } = observed.runtime();
+const { features } = node.runtime;
 const root = new Client({ node });
 const preview = (principal: string): Promise<ContainmentPreview> =>
   root.ask('sys/containment/contain', { principal, dry_run: true });
@@ -116,7 +114,7 @@ describe('routes that return a credential', () => {
     ],
   ] as const)('a use with %s is listed (%s): %s', (capability, isListed, paths) => {
     for (const path of paths.split(' ')) {
-      const used = listUsedRoutes(observed.runtime(), {
+      const used = listUsedRoutes(node.runtime, {
         scope: rootScope,
         path,
         capability,

@@ -6,12 +6,10 @@ import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';
 
-const observed = observeHost();
 const node = await startTestNode({ hasTls: true });
-const runtime = observed.runtime();
+const { runtime } = node;
 const root = new Client({ node });
 const put = (name: string, data: JsonFields, client = root): Promise<unknown> =>
   client.ask(`secret/data/${name}`, { data });

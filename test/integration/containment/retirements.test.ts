@@ -13,7 +13,6 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { stabilizeTime } from '../../support/stable-time.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { findHost, HostMachine, prepareForServices, requireToken } from '../hosts/enrolled-host.fixture.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { Client } from './fleet.fixture.ts';
 
 const dayMs = 86_400_000;
@@ -25,9 +24,8 @@ async function startSite() {
   const node = await startTestNode();
   onTestFinished(() => node.close());
   const root = new Client({ node });
-  const observed = observeHost();
   await prepareForServices(node);
-  const runtime = observed.runtime();
+  const { runtime } = node;
   const place = (hosts: string) => root.ask('sys/services/orders', { owner: 'shop', runs_on: { hosts } });
   await place('web');
   const host = await HostMachine.enroll(node, 'web-1');

@@ -11,7 +11,6 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { stabilizeTime } from '../../support/stable-time.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { findHost, HostMachine, invite, prepareForServices, requireToken } from './enrolled-host.fixture.ts';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 
@@ -181,9 +180,8 @@ describe('removal and containment', () => {
   });
 
   test('a failback repeats a lost removal', async () => {
-    const observed = observeHost();
     const machine = await HostMachine.enroll(node, 'lost');
-    const [runtime, token] = [observed.runtime(), await machine.logIn()];
+    const [runtime, token] = [node.runtime, await machine.logIn()];
     const { links = [] } = readHost(runtime.state(rootNamespaceMounts.identity), 'lost') ?? {};
     const retirement = {
       ...principalRetiredCodec.initial,
@@ -272,13 +270,12 @@ describe('over time', () => {
   });
 
   test("a removal's block is deleted when no SVID of the host can be valid", async () => {
-    const observed = observeHost();
     await findHost(node, 'running');
-    const store = observed.runtime().state(clusterMounts.token);
+    const store = node.runtime.state(clusterMounts.token);
     const count = (): number => readContainmentCounter(store, 'retirements/*');
     expect(count()).toBeGreaterThan(0);
     node.advance(33 * 24 * 3_600_000);
-    await stabilizeTime(node, observed.runtime());
+    await stabilizeTime(node, node.runtime);
     await expect.poll(count).toBe(0);
     const blocked = await store.keys({ prefix: blocksPrefix, limit: 1_000 });
     expect(blocked.filter((key) => findRetirement(store, key.slice(blocksPrefix.length)))).toEqual([]);

@@ -6,7 +6,7 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { observeHost, Session } from './tenants.fixture.ts';
+import { Session } from './tenants.fixture.ts';
 
 let node: TestNode;
 let runtime: Runtime;
@@ -16,9 +16,8 @@ let dev: Session;
 let methodId: string;
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startTestNode();
-  runtime = observed.runtime();
+  runtime = node.runtime;
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
   dev = await team.createTenant('dev');

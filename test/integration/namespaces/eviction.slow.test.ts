@@ -14,7 +14,7 @@ import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { allCapabilities, observeHost, Session } from './tenants.fixture.ts';
+import { allCapabilities, Session } from './tenants.fixture.ts';
 
 let node: TestNode;
 let runtime: Runtime;
@@ -24,9 +24,8 @@ let team: Session;
 let rootInTeam: Session;
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startTestNode();
-  runtime = observed.runtime();
+  runtime = node.runtime;
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
   rootInTeam = root.in('team/');

@@ -21,7 +21,7 @@ import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
-import { observeHost, Session } from './tenants.fixture.ts';
+import { Session } from './tenants.fixture.ts';
 
 /** Ids of one namespace's objects, by the kind of request field that takes them. */
 type Ids = { readonly [kind in 'accessor' | 'lease' | 'token' | 'id' | 'name']: readonly string[] };
@@ -44,9 +44,8 @@ let endpoints: readonly Endpoint[];
 let tenantEndpoints: readonly Endpoint[];
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startGrpcTestNode();
-  runtime = observed.runtime();
+  runtime = node.runtime;
   root = new Session(node, node.rootToken);
   attacker = await root.createTenant('a');
   for (const { class: engineClass, kind } of registeredEngines) {

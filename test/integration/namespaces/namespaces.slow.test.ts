@@ -12,11 +12,10 @@ import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { adminPolicy, allCapabilities, observeHost, Session } from './tenants.fixture.ts';
+import { adminPolicy, allCapabilities, Session } from './tenants.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 let node: TestNode;
-let observed: ReturnType<typeof observeHost>;
 let root: Session;
 /** The administrators of `team/`, `team/dev/` and `team2/`. */
 let team: Session;
@@ -24,7 +23,6 @@ let dev: Session;
 let team2: Session;
 
 beforeAll(async () => {
-  observed = observeHost();
   node = await startTestNode();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
@@ -313,7 +311,7 @@ describe('tokens', () => {
 
   test('revoke-orphan leaves a record only for as long as the token has children', async () => {
     const childless = await team.createToken({});
-    const state = observed.runtime().state(clusterMounts.token);
+    const state = node.runtime.state(clusterMounts.token);
     const listKeys = async (): Promise<readonly string[]> =>
       (await Promise.all(['token/', 'child-count/'].map((prefix) => state.keys({ prefix, limit: 1_000 })))).flat();
     const before = await listKeys();
@@ -553,7 +551,7 @@ describe('leases', () => {
     const id = await issue(dev);
     await team.write('sys/namespaces/api-lock/lock/dev');
     node.advance(3_601_000);
-    const leases = observed.runtime().state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease);
+    const leases = node.runtime.state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease);
     await waitUntil(async () => readLease(leases, id) === undefined);
     await team.write('sys/namespaces/api-lock/unlock/dev');
   });
@@ -573,7 +571,7 @@ describe('cleanup', () => {
     expect(await session.status('GET', 'auth/token/lookup-self')).toBe(403);
     await team2.send('DELETE', 'sys/auth/moved');
     // Once the mount's data is deleted, the sweeper stops visiting the namespace.
-    const state = observed.runtime().state(clusterMounts.namespace);
+    const state = node.runtime.state(clusterMounts.namespace);
     await waitUntil(async () => (await state.keys({ prefix: namespaceSweepPrefix, limit: 1 })).length === 0);
   });
 

@@ -1,5 +1,3 @@
-import { Runtime } from '@lockstep/server/request/runtime';
-import { vi } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -97,19 +95,4 @@ export class Session {
       entityId: String(getAt(body, 'auth.entity_id')),
     };
   }
-}
-
-/** Gives a test read access to the state of the node that serves the next request. The spy changes no behavior. */
-export function observeHost(): { readonly runtime: () => Runtime } {
-  // An earlier file in this process may have left the spy in place, with the calls of its own node.
-  const spy = vi.spyOn(Runtime.prototype, 'confirmRead').mockClear();
-  let found: Runtime | undefined;
-  return {
-    runtime: () => {
-      found ??= spy.mock.contexts.find((context) => context instanceof Runtime);
-      spy.mockRestore();
-      if (found === undefined) throw new Error('no node has served a request');
-      return found;
-    },
-  };
 }

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { shortWaitTimeoutMs } from '../../support/wait.ts';
-import { observeHost, Session } from './tenants.fixture.ts';
+import { Session } from './tenants.fixture.ts';
 
 const domain = createTestTrustDomain('other.org');
 const { key, pem } = signTestSvid('URI:spiffe://other.org/server', domain.root);
@@ -29,9 +29,8 @@ let address: string;
 beforeAll(async () => {
   await once(endpoint.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${Object(endpoint.address()).port}`;
-  const observed = observeHost();
   node = await startTestNode();
-  runtime = observed.runtime();
+  runtime = node.runtime;
   root = new Session(node, node.rootToken);
 });
 afterAll(async () => {

@@ -4,18 +4,16 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client } from '../containment/fleet.fixture.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { decodeClaims, getOutcome, RelyingParty, setUpProvider, verifier } from './relying-party.fixture.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';
 
-const observed = observeHost();
 const node = await startTestNode();
 const root = new Client({ node });
 const hourMs = 3_600_000;
 let app: RelyingParty;
 
 const listStoredKeys = (prefix: string): Promise<readonly string[]> =>
-  observed.runtime().state(rootNamespaceMounts.identity).keys({ prefix, limit: 1_000 });
+  node.runtime.state(rootNamespaceMounts.identity).keys({ prefix, limit: 1_000 });
 
 beforeAll(async () => {
   expect(await root.ask('identity/oidc/provider?list=true', undefined, 'data.keys')).toEqual(['default']);

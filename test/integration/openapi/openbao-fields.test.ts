@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 import {
   extractRequestFields,
   findRoute,
@@ -21,10 +20,9 @@ let runtime: Runtime;
 const write = (path: string, body: JsonObject): ReturnType<TestNode['call']> => node.call('POST', path, { body });
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startTestNode();
   await mountEveryEngine(node);
-  runtime = observed.runtime();
+  runtime = node.runtime;
 });
 afterAll(async () => await node?.close());
 

@@ -18,7 +18,6 @@ import { join } from 'node:path';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 
 type Routes = readonly Pick<Engine['routes'][number], 'operation' | 'path' | 'aliasOf' | 'waitsForStandby'>[];
 
@@ -28,9 +27,8 @@ let features: RuntimeFeatures;
 let mounts: readonly { readonly path: string; readonly routes: Routes }[];
 
 beforeAll(async () => {
-  const observed = observeHost();
   node = await startTestNode();
-  ({ features } = observed.runtime());
+  ({ features } = node.runtime);
   mounts = [
     { path: 'sys/', routes: features.nodeRoutes.routes },
     ...features.mounts.map(({ path, engine }) => ({ path, routes: engine.routes })),

@@ -5,14 +5,12 @@ import type { Runtime } from '@lockstep/server/request/runtime';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 
 /** Starts a node on which `handle` serves `sys/nested/entity`. */
 async function startNode(handle: (runtime: Runtime, call: Call) => Promise<Decision<SystemFact>>) {
-  const observed = observeHost();
   const node = await startTestNode();
   onTestFinished(() => node.close());
-  const runtime = observed.runtime();
+  const { runtime } = node;
   const route = createRouteFactory<SystemFact>().reviewed({
     operation: 'write',
     path: 'entity',

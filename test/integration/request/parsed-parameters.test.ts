@@ -9,7 +9,6 @@ import { findConstraintViolation, type RuleConstraints } from '@lockstep/policy/
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { observeHost } from '../namespaces/tenants.fixture.ts';
 
 // The test does not know which of these are equivalent, or valid. Each field's parser decides that.
 // biome-ignore format: a table, one row for each kind of value
@@ -51,9 +50,8 @@ interface Spelling {
 let cases: readonly (Parameter & { readonly spellings: readonly Spelling[] })[];
 
 beforeAll(async () => {
-  const observed = observeHost();
   const node = await startTestNode();
-  const { mounts, nodeRoutes } = observed.runtime().features;
+  const { mounts, nodeRoutes } = node.runtime.features;
   await node.close();
   const engines = [...registeredEngines, ...mounts.map(({ engine }) => engine)];
   const parameters = [...nodeRoutes.routes, ...engines.flatMap(({ routes }) => routes)].flatMap(listParameters);

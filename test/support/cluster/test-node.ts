@@ -149,6 +149,11 @@ export class TestNode implements DevNodeFiles {
     return this.#inProcess;
   }
 
+  /** The runtime of the in-process node, through which a test can read its state. */
+  get runtime(): RunningNode['context']['runtime'] {
+    return this.server.context.runtime;
+  }
+
   /** Gives a new node a volume. Returns false if mounting is not permitted. */
   mount(volume: Volume): boolean {
     this.#disk = mountSizeLimitedDisk(this.dataDirectory, volume);
