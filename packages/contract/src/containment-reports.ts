@@ -88,6 +88,7 @@ export type RemainingItem = {
   readonly id: string;
   readonly kind:
     | ('x509-svid' | 'jwt-svid' | 'certificate' | 'ssh-certificate' | 'identity-token' | 'aws-session' | 'id-token')
+    | ('revoked-certificate' | 'ca-certificate' | 'imported-certificate' | 'lease')
     | ('secret' | 'static-account' | 'key' | 'login')
     | ('service' | 'change');
   readonly namespace: string;

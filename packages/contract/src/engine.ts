@@ -214,6 +214,11 @@ export interface LoginGrant {
   readonly role?: string;
   /** The links of a credential that the auth method stores. The server adds those of a presented JWT or certificate. */
   readonly provenance?: readonly Link[] | undefined;
+  /**
+   * The DER certificates above the client's in the verified path, with the trust anchor. The login inherits their links. The
+   * default is all that the client sent.
+   */
+  readonly issuers?: readonly Uint8Array[] | undefined;
 }
 
 /** A lease or login token, as passed to the engine that issued it. */

@@ -7,6 +7,8 @@ import type { Link } from './provenance.generated.ts';
 
 /** Maximum links of a credential. It leaves room for a token with 16 ancestors after several logins. */
 export const linksPerCredentialMax = 40;
+/** Maximum links to earlier CAs that a renewed certificate passes on, so that rotations of its CA cannot fill its list. */
+export const issuerLinksMax = 8;
 /** Number of credentials of one series, in one chain, that get a principal of their own. */
 const linksPerSeriesMax = 3;
 /** The JWT claim for the result of `ClusterView.signProvenance`. */

@@ -27,6 +27,8 @@ export interface TimerRule {
    * `due` must then set them again. Every other timer keeps its remaining duration.
    */
   readonly isCalendar?: boolean;
+  /** True if the timers fire after a restore, recovery or promotion, which can make what they have published outdated. */
+  readonly firesAfterRollback?: boolean;
   /**
    * Returns when the work of the timer `prefix + name` is due according to the engine's records, in milliseconds since the Unix
    * epoch, or undefined if there is none. If `due` runs before that time and returns no facts, the server sets the timer again.

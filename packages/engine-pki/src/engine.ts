@@ -285,7 +285,7 @@ export const pki: Engine = defineEngine<PkiFact>({
       rotationPath: 'rotation',
       findDueMs: (state, name) => (name === '' ? readRotationState(state).dueMs : undefined),
     },
-    { prefix: crlSigningStorageKey, class: 'ca-rotation', isCalendar: true },
+    { prefix: crlSigningStorageKey, class: 'ca-rotation', isCalendar: true, firesAfterRollback: true },
     { prefix: 'acme/', class: 'exempt' },
     { prefix: certificatePrefix, class: 'exempt' },
   ],

@@ -21,6 +21,8 @@ export interface X509SvidRequirements {
 export interface VerifiedSvid extends SpiffeId {
   /** The key of the bundle that vouches for the SVID: a root's key, or a JWT key. */
   readonly authority: KeyObject;
+  /** The DER certificates above an X.509-SVID in its verified path. */
+  readonly issuers?: readonly Uint8Array[];
 }
 
 /**
@@ -48,7 +50,8 @@ export function verifyX509Svid(
   const chains = new ChainBuilder({ leaf, intermediates, purpose, nowMs });
   const root = bundle.roots.find(({ certificate }) => chains.build(certificate).length > 0);
   if (root === undefined) throw invalid(`has no valid chain to a root of ${trustDomain}`);
-  return { ...id, authority: root.key };
+  const [path = []] = chains.build(root.certificate);
+  return { ...id, authority: root.key, issuers: path.slice(1).map((issuer) => issuer.der) };
 }
 
 const field = 'X.509-SVID';

@@ -77,3 +77,4 @@ export const organizationalUnit: Buffer = oid('2.5.4.11');
 export const emailAddress: Buffer = oid('1.2.840.113549.1.9.1');
 export const serialNumber: Buffer = oid('2.5.4.5');
 export const userId: Buffer = oid('0.9.2342.19200300.100.1.1');
+export const subjectDirectoryAttributes: Buffer = oid('2.5.29.9');

@@ -2,14 +2,23 @@
 // subject must stay the same at each renewal, and Go rejects a private extension with a UUID-based OID.
 import { buildSingleElementSet, type Der, octetString, oid, printableString, sequence } from './der.ts';
 import { DerReader } from './der-reader.ts';
+import { getExtensionValue, type RawExtension } from './extensions.ts';
+import { subjectDirectoryAttributes } from './oids.ts';
 
-const subjectDirectoryAttributes = oid('2.5.29.9');
 const dnQualifier = oid('2.5.4.46');
 
-/** Builds the non-critical extension. `signed` must be base64. */
-export function buildProvenanceExtension(signed: string): Der {
+/**
+ * Builds the non-critical extension.
+ *
+ * @param signed - Base64. It becomes the first attribute, which is the only one that a login reads.
+ * @param requested - The extensions of a CSR. Its directory attributes follow, because an extension may appear only once.
+ */
+export function buildProvenanceExtension(signed: string, requested: readonly RawExtension[] = []): Der {
+  const others = requested
+    .filter(({ id }) => subjectDirectoryAttributes.equals(id))
+    .map((one) => new DerReader(getExtensionValue(one), 'subjectDirectoryAttributes').next(0x30).content);
   const attribute = sequence(dnQualifier, buildSingleElementSet(printableString(signed)));
-  return sequence(subjectDirectoryAttributes, octetString(sequence(attribute)));
+  return sequence(subjectDirectoryAttributes, octetString(sequence(attribute, ...others)));
 }
 
 /**

@@ -167,7 +167,7 @@ test("lists credentials that cannot be revoked, each for its role's maximum TTL"
     'certificate 2',
     'ssh-certificate 3',
   ]);
-  expect(evidence.problems).toEqual([expect.stringContaining('unstored certificates')]);
+  expect(evidence.problems).toEqual([]);
   expect(await root.ask('identity/oidc/introspect', { token }, 'active')).toBe(false);
 });
 

@@ -185,5 +185,5 @@ test('a restore keeps the items, and lists the certificates that it may have for
   expect.soft(replace.items).toContainEqual(expect.objectContaining({ path: 'secret/data/later', is_certain: true }));
   expect.soft(listPaths(review)).toEqual(['auth/userpass/users/restored/password']);
   expect.soft(listPaths(valid_elsewhere)).toContain('pki/issue/web');
-  expect(evidence.problems.join()).toContain('can still log in');
+  expect(evidence.problems.join()).toContain('on no CRL');
 });

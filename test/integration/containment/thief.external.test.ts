@@ -136,11 +136,8 @@ test('holds after the restore of an earlier snapshot', async () => {
   // A restore forgets later certificates and their revocations, so the status can only report them.
   const { credentials } = stolen.thief;
   for (const [at, each] of credentials.entries())
-    if (
-      at >= countAtSnapshot &&
-      /^(?:team\/)?(?:pki\/sign\/web|chain cert|ACME (?:certificate|login))$/.test(each.name)
-    )
-      credentials[at] = { ...each, listedAs: /can still log in/ };
+    if (at >= countAtSnapshot && /^(?:team\/)?(?:pki\/sign\/web|ACME certificate)$/.test(each.name))
+      credentials[at] = { ...each, listedAs: /on no CRL/ };
   await lockstep(`snapshot restore ${site.cluster.directory}/before.snapshot`);
   await site.node.until('leases resume', (node) => node.data('POST', 'sys/leases/resume', {}));
   await expectContained();

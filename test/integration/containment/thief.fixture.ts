@@ -254,12 +254,12 @@ export class Thief {
       ['JWT-SVID', 'team/auth/parent', await this.#mintJwt('')],
       ['X.509-SVID', 'auth/cert', await this.#mintX509('')],
       ['X.509-SVID', 'team/auth/parent', await this.#mintX509('')],
-      ['unstored certificate', 'auth/cert', await this.#sign('', 'sign/unstored'), /unstored certificates/],
-      ['certificate of team/', 'auth/cert', await this.#sign('team/', 'sign/web'), /another namespace/],
+      ['unstored certificate', 'auth/cert', await this.#sign('', 'sign/unstored')],
+      ['certificate of team/', 'auth/cert', await this.#sign('team/', 'sign/web')],
       ['certificate', 'team/auth/cert', await this.#sign('', 'sign/web')],
     ] as const;
-    for (const [name, mount, request, problem] of logins)
-      await this.#logIn(`${name} at ${mount}`, { path: `${mount}/login`, body: {}, ...request }, problem);
+    for (const [name, mount, request] of logins)
+      await this.#logIn(`${name} at ${mount}`, { path: `${mount}/login`, body: {}, ...request });
   }
 
   async #createLogins(): Promise<void> {
@@ -298,7 +298,7 @@ export class Thief {
     const body = { common_name: 'orders', ttl: '2h', ...(route.includes('sign') && { csr: this.#csr }) };
     const data = await this.#send(path, route.includes('many') ? { requests: [body] } : body, token);
     const cert: string = JSON.parse(/"certificate":("[^"]+")/.exec(JSON.stringify(data))?.[1] ?? '');
-    this.#keepCertificate(path, cert, /unstored|intermediate/.test(route) ? path : undefined);
+    this.#keepCertificate(path, cert, route.includes('unstored') ? path : undefined);
     return { cert, key: privateKey };
   }
 

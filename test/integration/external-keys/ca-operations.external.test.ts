@@ -8,6 +8,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { createHierarchy, grantKey, listConditions, readRootCrl } from './hierarchy.fixture.ts';
+import { Client } from '../containment/fleet.fixture.ts';
 
 const leaf = { common_name: 'a.example.com', ttl: '1h' };
 const role = { allow_any_name: true, key_type: 'ec', max_ttl: '1h' };
@@ -80,6 +81,28 @@ describe('a root in an HSM', () => {
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(1);
     await revokeNewLeaf(node, 'moved');
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(2);
+  });
+
+  test('a containment stays open while the HSM hangs, and a restore replaces the CRL', async () => {
+    using hsm = await createSoftHsm();
+    await using cluster = await TestCluster.start({ isInProcess: true, settings: hsm.nodeConfig });
+    const node = cluster.first;
+    const root = new Client({ node });
+    await createHierarchy(node, hsm);
+    await root.ask('ca/roles/web', role);
+    await root.ask('sys/auth/approle', { type: 'approle' });
+    await root.ask('sys/policy/web', { policy: 'path "ca/issue/web" { capabilities = ["update"] }' });
+    await (await root.enroll('thief', 'web')).ask('ca/issue/web', leaf);
+    await expect.poll(() => readRootCrl(node)).toBeDefined();
+    hsm.setFault('hang');
+    expect.soft((await root.contain('thief')).valid_elsewhere.items).toMatchObject([{ kind: 'revoked-certificate' }]);
+    hsm.setFault(undefined);
+    await expect.poll(async () => (await readRootCrl(node)).entries).toHaveLength(1);
+    expect((await root.readStatus('thief')).is_resolved).toBe(true);
+
+    const { signature } = await readRootCrl(node);
+    await root.ask('sys/storage/raft/snapshot', (await root.send('sys/storage/raft/snapshot')).bytes);
+    await expect.poll(async () => (await readRootCrl(node)).signature).not.toEqual(signature);
   });
 
   test("a tenant's root in another cluster's transit engine reports its outage", async () => {

@@ -213,13 +213,14 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     isRevoking: false,
     maxExpiresMs: farFutureMs + 10,
   };
-  const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
-  const [retained = '', ending = '', ended = ''] = ids;
+  const ids = ['kept', 'ending', 'ended', 'abandoned'].map((name) => `secret/creds/${name}`);
+  const [retained = '', ending = '', ended = '', abandoned = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
     { type: 'leaseRenewed', id: retained, ...renewal },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
+    { type: 'leasesAbandoned', ids: [abandoned] },
   ];
   await record(rootNamespaceMounts.lease, leases.map(leaseFacts.encode));
   const closed: readonly SystemFact[] = [
@@ -242,7 +243,8 @@ async function recordJob(record: ScenarioContext['record'], due: JobScheduled): 
     { type: 'jobCompleted', ...due },
     { type: 'externalCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
     { type: 'timeRewound', byMs: 1 },
-    { type: 'calendarTimersWoken', jobs: [due], next: '' },
+    { type: 'calendarTimersWoken', jobs: [due], next: '', rollbackId: '' },
+    { type: 'calendarTimersWoken', jobs: [], next: '', rollbackId: '7/50' },
   ];
   await record(internalMountId, host.map(hostFacts.encode));
 }

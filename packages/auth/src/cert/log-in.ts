@@ -58,7 +58,8 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
     const isTrusted = verdict.kind !== 'untrusted';
     if (!isTrusted && fields.name === '') continue;
     call.noteLogin({ role: role.name, user: isTrusted ? presented.names.commonName : undefined });
-    if (verdict.kind === 'accepted') return { reply: {}, login: buildGrant(call, role, presented) };
+    if (verdict.kind === 'accepted')
+      return { reply: {}, login: { ...buildGrant(call, role, presented), issuers: verdict.issuers } };
     ({ reason } = verdict);
   }
   throw new LoginFailedError(
@@ -91,7 +92,9 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], time: R
 }
 
 /** The result of checking a certificate chain against a role. */
-type Verdict = { readonly kind: 'accepted' } | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };
+type Verdict =
+  | { readonly kind: 'accepted'; readonly issuers: readonly Uint8Array[] }
+  | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };
 
 async function verifyAgainstRole(
   call: Call,
@@ -113,7 +116,7 @@ async function verifyAgainstRole(
   if (path === undefined) return reject('a CRL revokes the certificate or one of its issuers');
   if (!(await passesOcspCheck(call, role, certificate, path)))
     return reject('OCSP reports the certificate as revoked or unknown, or no responder gave a valid response');
-  return { kind: 'accepted' };
+  return { kind: 'accepted', issuers: path.slice(1).map(({ der }) => der) };
 }
 
 function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boolean {

@@ -51,7 +51,7 @@ export async function logIn(call: Call, fields: FieldValues<typeof loginFields>)
     throw createLoginError(fields.role === '' ? 'no role matches the SPIFFE ID' : 'the role is unknown');
   call.noteLogin({ role: role.name });
   if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
-  return { reply: {}, login: buildGrant(role, id, hashKey(id.authority)) };
+  return { reply: {}, login: { ...buildGrant(role, id, hashKey(id.authority)), issuers: id.issuers } };
 }
 
 async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<VerifiedSvid> {

@@ -24,7 +24,7 @@ Exits with 2 if a revocation or rotation is outstanding, or if a standby region 
 The block survives apply, import, upgrades and restores. It is lost in a restore of an earlier snapshot into a new cluster,
 and in the promotion of a region that has not confirmed it. It does not stop:
   - SVIDs and certificates at peers that do not check for revocation, until they expire
-  - logins with a certificate that is unstored or from a child or sibling namespace, or with another's password or secret ID
+  - logins with another's password or secret ID
   - another entity as which the same password or key logs in
   - the tokens of a source Vault during a migration`;
 

@@ -1,7 +1,8 @@
 import type { CredentialStore, StoredCredential } from '@lockstep/contract/credential-store';
 import type { Call, Decision, MountView } from '@lockstep/contract/engine';
-import { appendOwnLink, createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
+import * as oids from '@lockstep/x509/oids';
+import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { formatSerial } from '@lockstep/x509/serials';
 import { accountPrefix, eabStoragePrefix } from '../acme/keys.ts';
 import { withRevocationEvents } from '../events/certificate-events.ts';
@@ -15,21 +16,23 @@ import {
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { certificatePrefix, certificateStorageKey } from '../keys.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
+import { getCrlPath, isOnServedCrl } from '../revocation/served-crl.ts';
+import { listCertificateLinks } from './links.ts';
 
 /** The stored certificates, and the ACME accounts and binding keys with which a client can obtain more. */
 export const certificateStore: CredentialStore<Decision<PkiFact>> = {
-  async *scan(call) {
+  async *scan(call, includesRevoked = false) {
     yield* scanAcmeCredentials(call);
     for await (const key of scanKeys(call.state, certificatePrefix)) {
       const stored = call.state.get(key);
       const record = stored && certificateCodec.decode(stored);
-      if (record === undefined || record.revokedAtMs !== undefined) continue;
+      if (record === undefined || (record.revokedAtMs !== undefined && !includesRevoked)) continue;
       // A clock that is ahead must not hide a certificate.
       const expiresMs = record.notAfterSeconds * 1000;
       if (expiresMs < call.now && expiresMs < call.cluster.time().stableMs) continue;
       const serial = key.slice(certificatePrefix.length);
       if (findIssuerById(call.state, record.issuerId)?.certificate.serial !== serial)
-        yield toCredential(call.mount, serial, record);
+        yield { ...toCredential(call.mount, serial, record), ...classify(call, serial, record) };
     }
   },
   revoke: withRevocationEvents((call, keys: readonly string[]) => {
@@ -37,6 +40,7 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
     // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
     return { facts: [...facts, { type: 'crlRotated' }], reply: {} };
   }),
+  isOnCrl: isOnServedCrl,
   findCertificate: ({ state, mount }, serial) => {
     const stored = state.get(certificateStorageKey(serial));
     const record = stored && certificateCodec.decode(stored);
@@ -47,8 +51,6 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
 function toCredential(mount: MountView, serial: string, record: Certificate): StoredCredential {
   const id = formatSerial(serial);
   const [name = ''] = record.names;
-  const principal = derivePrincipal(mount.namespace, 'certificate', `${mount.id}/${serial}`);
-  const own = createLink(principal, record.links.at(-1)?.timeMs ?? 0, [name]);
   return {
     kind: 'certificate',
     key: certificateStorageKey(serial),
@@ -56,7 +58,26 @@ function toCredential(mount: MountView, serial: string, record: Certificate): St
     path: `cert/${id}`,
     name,
     expiresMs: record.notAfterSeconds * 1000,
-    links: appendOwnLink(record.links, own),
+    links: listCertificateLinks(mount, { serial, names: record.names, links: record.links }),
+  };
+}
+
+function classify(
+  { state }: Call,
+  serial: string,
+  record: Certificate,
+): Pick<StoredCredential, 'isCa' | 'isImported' | 'revocation'> {
+  const { role, certificate, links, revokedAtMs, revocation: ordinal } = record;
+  // The first two conditions avoid parsing most certificates.
+  const isCa =
+    role === '-' &&
+    Buffer.from(certificate).includes(oids.basicConstraints) &&
+    parseCertificate(certificate, 'certificate').isAuthority;
+  return {
+    isCa,
+    isImported: role === '-' && links.length === 0 && !isCa,
+    revocation:
+      revokedAtMs === undefined ? undefined : { ordinal, getCrlPath: () => getCrlPath(state, serial, record) },
   };
 }
 

@@ -17,6 +17,8 @@ const issuerControlledExtensions = [
   oids.authorityInfoAccess,
   oids.crlDistributionPoints,
   oids.freshestCrl,
+  // `buildLinkExtensions` copies its attributes.
+  oids.subjectDirectoryAttributes,
 ];
 
 /**

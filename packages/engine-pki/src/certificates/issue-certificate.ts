@@ -33,6 +33,7 @@ import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
 import { getWarningsForDroppedCsrFields } from './csr-contents.ts';
+import { buildLinkExtensions } from './links.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
@@ -114,11 +115,14 @@ export async function decideLeafIssuance(
   const { signer, names, serialNumber, userIds, validity } = validateLeafRequest(call, found, values, request);
   const { issuer } = signer;
   const serialBytes = generateSerial(call.random);
+  const links = request.links ?? handOverLinks(call);
+  const linked = { serial: serialBytes.toString('hex'), names: listCommonNameAndSans(names), links };
   const certificate = await signLeafCertificate(call, {
     issuer,
     signingKey: getIssuerSigningKey(call, issuer),
     profile,
     urlExtensions: getIssuerUrlExtensions(call.state, signer, serialBytes),
+    linkExtensions: buildLinkExtensions(call, linked, request.publicKey.spki),
     names,
     serialNumber,
     userIds,
@@ -132,15 +136,13 @@ export async function decideLeafIssuance(
   const decision = buildIssuanceDecision(
     {
       certificate,
-      serial: serialBytes.toString('hex'),
+      ...linked,
       signer,
       validity: { ...validity, warnings: [...request.warnings, ...omissions, ...validity.warnings] },
       key: request.key,
       role: found.name,
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
-      names: listCommonNameAndSans(names),
-      links: request.links ?? handOverLinks(call),
     },
     values,
   );

@@ -19,6 +19,7 @@ export interface LeafParams {
   readonly profile: ParsedRole;
   /** Concatenated DER of the authority information access and CRL distribution points extensions. */
   readonly urlExtensions: Buffer;
+  readonly linkExtensions: readonly Der[];
   readonly names: ValidatedNames;
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
@@ -56,7 +57,7 @@ export function signLeafCertificate(call: Pick<Call, 'offload'>, leaf: LeafParam
       notBeforeMs: leaf.notBeforeMs,
       notAfterMs: leaf.notAfterMs,
       spki: publicKey.spki,
-      extensions,
+      extensions: [...extensions, ...leaf.linkExtensions],
     },
     algorithm,
   );

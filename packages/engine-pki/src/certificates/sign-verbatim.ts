@@ -37,6 +37,7 @@ import {
   getWarningsForIgnoredNames,
   getWarningsForDroppedCsrFields,
 } from './csr-contents.ts';
+import { buildLinkExtensions } from './links.ts';
 
 export type SignVerbatimParams = FieldValues<typeof signVerbatimFields>;
 export const signVerbatimFields = {
@@ -85,6 +86,7 @@ export async function signVerbatim(
   const serial = generateSerial(call.random);
   const key = getIssuerSigningKey(call, signer.issuer);
   const algorithm = selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss });
+  const linked = { serial: serial.toString('hex'), names: listNames(csr), links: handOverLinks(call) };
   const toBeSigned = buildTbsCertificate(
     {
       serial,
@@ -98,28 +100,30 @@ export async function signVerbatim(
         buildSubjectKeyIdentifier(computeKeyIdentifier(csr.publicKey)),
         signer.issuer.authorityKeyId,
         getIssuerUrlExtensions(call.state, signer, serial),
+        ...buildLinkExtensions(call, linked, csr.publicKey.spki, csr.extensions),
       ],
     },
     algorithm,
   );
   const certificate = await signDerOffloaded(call, toBeSigned, key, algorithm);
-  const { commonName, names, ips, uris, others } = csr;
-  const all = [commonName ?? '', ...names, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
   return buildIssuanceDecision(
     {
       certificate,
-      serial: serial.toString('hex'),
+      ...linked,
       signer,
       validity: { ...validity, warnings: [...getWarnings(csr, values, certificate), ...validity.warnings] },
       key: undefined,
       role: found?.name ?? '-',
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
-      names: [...new Set(all.filter((name) => name !== ''))],
-      links: handOverLinks(call),
     },
     values,
   );
+}
+
+function listNames({ commonName = '', names, ips, uris, others }: VerifiedCsr): readonly string[] {
+  const all = [commonName, ...names, ...ips.map(formatIpAddress), ...uris, ...others.map(({ value }) => value)];
+  return [...new Set(all.filter((name) => name !== ''))];
 }
 
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
@@ -127,7 +131,7 @@ const constraintsIgnored = 'specified CSR contained a Basic Constraints extensio
 function getWarnings(csr: VerifiedCsr, values: SignVerbatimParams, certificate: Buffer): readonly string[] {
   return [
     ...(csr.extensions.some(({ id }) => oids.basicConstraints.equals(id)) ? [constraintsIgnored] : []),
-    ...getWarningsForDroppedCsrFields(csr, certificate, [oids.basicConstraints]),
+    ...getWarningsForDroppedCsrFields(csr, certificate, [oids.basicConstraints, oids.subjectDirectoryAttributes]),
     ...getWarningsForIgnoredNames(parseRequestedNames(values), csr, 'sign-verbatim takes names from the CSR'),
   ];
 }

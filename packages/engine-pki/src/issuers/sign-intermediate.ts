@@ -47,6 +47,8 @@ import {
   requireSigningIssuer,
   getIssuerSigningKey,
 } from './load-issuer.ts';
+import { handOverLinks } from '@lockstep/contract/provenance';
+import { buildLinkExtensions } from '../certificates/links.ts';
 
 export type SignIntermediateParams = FieldValues<typeof signIntermediateFields>;
 export const signIntermediateFields = {
@@ -87,6 +89,10 @@ export async function signIntermediate(
   if (call.caller !== undefined) requireExpiryOutsideStep(call, validity.notAfterMs);
   const keyId = await resolveSubjectKeyId(call, { csr, caNames, skid: values.skid });
   const serialBytes = generateSerial(call.random);
+  const serial = serialBytes.toString('hex');
+  const { commonName, alternatives } = caNames.names;
+  const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
+  const linked = { serial, names, links: handOverLinks(call) };
   const key = getIssuerSigningKey(call, issuer);
   const certificate = await writeCertificateOffloaded(
     call,
@@ -101,19 +107,15 @@ export async function signIntermediate(
         ...buildExtensions(csr, inheritPathLength(values, issuer), caNames, keyId),
         issuer.authorityKeyId,
         getIssuerUrlExtensions(call.state, found, serialBytes),
+        ...buildLinkExtensions(call, linked, csr.publicKey.spki, values.use_csr_values ? csr.extensions : []),
       ],
     },
     key,
     selectSignatureAlgorithm(key.record, { bits: values.signature_bits, isPss: values.use_pss }),
   );
-  const serial = serialBytes.toString('hex');
   const notAfterSeconds = validity.notAfterMs / 1000;
-  const { commonName, alternatives } = caNames.names;
-  const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
   return {
-    facts: [
-      { type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names, links: [] },
-    ],
+    facts: [{ type: 'certificateIssued', ...linked, issuerId: id, notAfterSeconds, certificate, role: '-' }],
     expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     reply: buildReplyWithWarnings(
       {
@@ -170,7 +172,11 @@ function buildExtensions(
 function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateParams, certificate: Buffer): readonly string[] {
   return [
     ...getUriConstraintWarnings(values),
-    ...getWarningsForDroppedCsrFields(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
+    ...getWarningsForDroppedCsrFields(
+      csr,
+      certificate,
+      values.use_csr_values ? [oids.subjectAltName, oids.subjectDirectoryAttributes] : [],
+    ),
     ...(values.use_csr_values
       ? getWarningsForIgnoredNames(parseRequestedNames(values), csr, 'use_csr_values is set')
       : []),

@@ -15,6 +15,8 @@ import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
+import { handOverLinks } from '@lockstep/contract/provenance';
+import { buildLinkExtensions } from '../certificates/links.ts';
 
 export type SignSelfIssuedParams = FieldValues<typeof signSelfIssuedFields>;
 export const signSelfIssuedFields = {
@@ -46,6 +48,8 @@ export async function signSelfIssued(
   const notAfterMs = Math.min(original.notAfterMs, issuer.certificate.notAfterMs);
   requireExpiryOutsideStep(call, notAfterMs);
   const serialBytes = generateSerial(call.random);
+  const serial = serialBytes.toString('hex');
+  const linked = { serial, names: original.names, links: handOverLinks(call) };
   const key = getIssuerSigningKey(call, issuer);
   const certificate = await writeCertificateOffloaded(
     call,
@@ -60,26 +64,15 @@ export async function signSelfIssued(
         ...original.extensions.filter(({ id: kind }) => !isIssuerSpecific(kind)).map((extension) => extension.der),
         buildAuthorityKeyIdentifier(issuer.certificate.subjectKeyId),
         getIssuerUrlExtensions(call.state, found, serialBytes),
+        ...buildLinkExtensions(call, linked, original.publicKey.spki, original.extensions),
       ],
     },
     key,
     selectSignatureAlgorithm(key.record),
   );
-  const serial = serialBytes.toString('hex');
   const notAfterSeconds = Math.min(original.notAfterMs, issuer.certificate.notAfterMs) / 1000;
   return {
-    facts: [
-      {
-        type: 'certificateIssued',
-        serial,
-        issuerId: id,
-        notAfterSeconds,
-        certificate,
-        role: '-',
-        links: [],
-        names: original.names,
-      },
-    ],
+    facts: [{ type: 'certificateIssued', ...linked, issuerId: id, notAfterSeconds, certificate, role: '-' }],
     expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     reply: { data: { certificate: encodePem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
   };
@@ -101,5 +94,6 @@ const issuerSpecificExtensions = [
   oids.authorityInfoAccess,
   oids.crlDistributionPoints,
   oids.freshestCrl,
+  oids.subjectDirectoryAttributes,
 ];
 const isIssuerSpecific = (id: Uint8Array): boolean => issuerSpecificExtensions.some((own) => own.equals(id));

@@ -100,7 +100,7 @@ export function rotateCrl(_call: Call): Decision<PkiFact> {
   return { facts: [{ type: 'crlRotated' }], reply: { data: { success: true } } };
 }
 
-async function readCrl(
+export async function readCrl(
   call: Call,
   found: ResolvedIssuer,
   scope: CrlScope,

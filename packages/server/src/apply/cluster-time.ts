@@ -27,6 +27,8 @@ export interface EntryTime {
 const checkpointStorageKey = 'time-checkpoint';
 /** Holds the position of the search for calendar timers, from a rewind until the search is complete. */
 export const timerSearchStorageKey = 'time-timer-search';
+/** Storage key of the same search after a rollback. Its value is the rollback's ID, a space and the position. */
+export const rollbackSearchStorageKey = 'rollback-timer-search';
 
 const parseCheckpoint = memoizeParser((bytes) => timeCheckpointCodec.decode(bytes));
 
@@ -74,7 +76,9 @@ export function applyTimeFact(
     case 'calendarTimersWoken':
       for (const job of fact.jobs)
         if (getJobRunTime(internal, job) !== undefined) setJobRunTime(internal, job, at.timeMs);
-      if (fact.next === '') internal.delete(timerSearchStorageKey);
+      if (fact.rollbackId !== '')
+        internal.put(rollbackSearchStorageKey, Buffer.from(`${fact.rollbackId} ${fact.next}`));
+      else if (fact.next === '') internal.delete(timerSearchStorageKey);
       else internal.put(timerSearchStorageKey, Buffer.from(fact.next));
       return undefined;
     default:

@@ -183,10 +183,13 @@ export interface CalendarTimersWoken {
   readonly jobs: readonly JobId[];
   /** Storage key at which the search for timers continues, or empty if it is complete. */
   readonly next: string;
+  /** Identifies the restore or recovery that caused the search. Empty if a rewind caused it. */
+  readonly rollbackId: string;
 }
 export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = wire.message({
   jobs: wire.repeatedEmbed(1, jobIdCodec),
   next: wire.text(2),
+  rollbackId: wire.text(3),
 });
 
 /** Replaces a holder's reservation with one that follows all others. */

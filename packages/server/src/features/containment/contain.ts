@@ -12,13 +12,13 @@ import { findLastOfFullSeries } from '@lockstep/contract/provenance';
 import type { Secret } from '@lockstep/contract/secret';
 import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
-import { getCallScope, getTenantId, type Scope } from '../../request/scope.ts';
+import { getCallScope, getTenantId } from '../../request/scope.ts';
 import { identifyCaller } from '../../request/inventory/identify-caller.ts';
 import { getScanState, scanCredentials } from '../inventory/credentials.ts';
 import { findHolder, listEntityPrincipals } from '../inventory/holder.ts';
 import { type ResolvedPrincipal, resolvePrincipal } from '../inventory/resolve-principal.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
-import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
+import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findById, findByStoredName } from './find-containment.ts';
 import { findItems } from './item-finder.ts';
 import { listLoginItems } from './items.ts';
@@ -26,6 +26,7 @@ import { containmentLimits } from './limits.ts';
 import { filterOpenItems, formatContainment, formatLists, listNotes } from './status.ts';
 import { countRoom, getStore } from './store.ts';
 import { listSuspendedServices } from './services.ts';
+import { UnlinkedCredentials } from './unlinked-credentials.ts';
 
 export interface ContainOptions {
   readonly principal: Secret;
@@ -70,9 +71,10 @@ export async function previewContainment(
 ): Promise<ContainmentPreview> {
   const { containment, warnings } = await planContainment(runtime, call, options);
   const tally = new CredentialTally(containment, getCallScope(call));
-  const unlinked = new Map<Scope, number>();
-  for await (const credential of scanCredentials(runtime, call, tally.scope)) {
-    if (isUnlinked(credential)) unlinked.set(tally.scope, 1 + (unlinked.get(tally.scope) ?? 0));
+  const unlinked = new UnlinkedCredentials();
+  const scan = { now: call.now, signal: call.signal, includesRevoked: true };
+  for await (const credential of scanCredentials(runtime, scan, tally.scope)) {
+    unlinked.add(credential);
     tally.add(runtime, credential);
   }
   const search = { runtime, call, tally, unlinked, flush: await flushMembers(), untilMs: call.now };

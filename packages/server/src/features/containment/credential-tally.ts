@@ -6,9 +6,10 @@ import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isWithin, type Scope } from '../../request/scope.ts';
 import { identifyCaller } from '../../request/inventory/identify-caller.ts';
-import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
+import { type Credential, findLoginPrincipal, isCa, isRevoked } from '../inventory/credentials.ts';
 import { countNames, createHoldings, formatHolding, type Holdings } from '../inventory/holdings.ts';
 import { callersPerScanMax, credentialsListedMax, listedNameLengthMax } from './limits.ts';
+import { CertificateItems } from './certificate-items.ts';
 
 /** Collects the credentials of one containment during a scan or a dry run. */
 export class CredentialTally {
@@ -16,11 +17,13 @@ export class CredentialTally {
   readonly scope: Scope;
   readonly ending: Holdings = createHoldings();
   readonly spared: Holdings = createHoldings();
+  readonly certificates: CertificateItems = new CertificateItems();
   /** The inventory callers of the tokens to revoke, by ID. */
   readonly callers: Map<string, UseCaller> = new Map();
   /** The number of credentials to revoke that other clients may be using. */
   handedOverCount = 0;
   #ownCount = 0;
+  #caCount = 0;
   readonly #principals: ReadonlySet<string>;
 
   constructor(containment: Containment, scope: Scope) {
@@ -38,6 +41,8 @@ export class CredentialTally {
       (credential.links.at(-1)?.timeMs ?? 0) <= this.containment.blockedMs;
     if (links.length === 0 && !isOwn) return false;
     const isEnding = isOwn || links.some((link) => refusesLink(toBlock(this.containment), link));
+    if (isEnding && isWithin(credential.scope, this.scope.id)) this.certificates.add(credential);
+    if (isRevoked(credential)) return false;
     const isHandedOver = !isOwn && links.every((link) => link.isHandedOver);
     const list = isEnding ? this.ending : this.spared;
     const count = ++list.counts[countNames[credential.kind]];
@@ -45,7 +50,7 @@ export class CredentialTally {
     if (isEnding && (isHandedOver || (isOwn && ++this.#ownCount > 1))) this.handedOverCount++;
     // An SVID can log in to another tenant's namespace, whose names must stay hidden.
     if (!isWithin(credential.scope, this.scope.id)) return isEnding;
-    if (count <= credentialsListedMax) {
+    if (count <= credentialsListedMax || (isCa(credential) && ++this.#caCount <= credentialsListedMax)) {
       const holding = formatHolding(runtime, this.scope, credential, isHandedOver);
       list.items.push({ ...holding, name: truncateText(holding.name, listedNameLengthMax) });
     }
@@ -59,9 +64,4 @@ export class CredentialTally {
 
 export function toCredentialList({ counts, items }: Holdings): CredentialList {
   return { total: Object.values(counts).reduce((sum, count) => sum + count), counts, items };
-}
-
-/** Reports whether nothing says who obtained a credential, as for an imported one. */
-export function isUnlinked({ kind, links }: Credential): boolean {
-  return kind !== 'token' && links.length <= 1 && links.every(({ timeMs }) => timeMs === 0);
 }

@@ -34,6 +34,8 @@ import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
 import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
 import { findExposed, listExposures, listUsedRoutes } from '../../request/inventory/used-routes.ts';
+import type { UnlinkedCredentials } from './unlinked-credentials.ts';
+import { findUnrevoked } from './unrevoked-finder.ts';
 
 export interface ItemSearch {
   readonly runtime: EngineRunner & TokenVerifier;
@@ -42,8 +44,7 @@ export interface ItemSearch {
   readonly flush: MemberFlush;
   /** The cluster time from which the principal is blocked. */
   readonly untilMs: number;
-  /** The number of credentials without links, by namespace. */
-  readonly unlinked: ReadonlyMap<Scope, number>;
+  readonly unlinked: UnlinkedCredentials;
 }
 
 export interface FoundItems {
@@ -56,7 +57,7 @@ export const tooManyItemsProblem =
   'The lists are too long, and omit items. Assume that all that the policies allowed was used.';
 
 const rollbackProblem =
-  'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate is not revoked, and can still log in. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
+  'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate cannot log in, but is on no CRL. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
 
 const replacementProblem =
   'A service that the principal wrote has read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
@@ -87,8 +88,6 @@ class ItemFinder {
   readonly #items = new Map<string, ContainmentItem>();
   readonly #problems = new Set<string>();
   readonly #expandedFolders = new Set<string>();
-  /** The namespaces in which the principal obtained certificates. */
-  readonly #issuingNamespaces = new Set<NamespaceId>();
   readonly #pacer = { yieldedAtMs: performance.now() };
   /** The first few paths that the principal used in mounts that are gone. An unknown path is empty. */
   readonly #detachedPaths = new Set<string>();
@@ -127,8 +126,9 @@ class ItemFinder {
         'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
       );
     this.#checkRecord();
-    if (this.#problems.size > 0)
-      await this.#addAllowed([...callers, ...tally.callers.values()], [...entityIds][0] ?? '');
+    const holders = [...(await this.#listOwnPolicies([...entityIds][0] ?? '')), ...callers, ...tally.callers.values()];
+    if (this.#problems.size > 0) await this.#addAllowed(holders);
+    await this.#addUnrevoked(holders);
     if (hasReadReplacement) this.#problems.add(replacementProblem);
     const detached = [...this.#detachedPaths].filter((path) => path !== '').join(', ');
     if (this.#detachedPaths.size > 0)
@@ -136,7 +136,6 @@ class ItemFinder {
         `The principal used a mount or namespace that has been deleted since${detached && ` (paths include ${detached})`}. Find these requests in the audit log, and replace the secrets and CAs that are still in use.`,
       );
     const items = [...this.#items.values()];
-    await this.#checkCertificateLogins(items.some(({ kind }) => kind === 'certificate'));
     await this.#checkOtherAliases();
     return { items, problems: [...this.#problems] };
   }
@@ -176,17 +175,15 @@ class ItemFinder {
     }
   }
 
-  /** A login finds a certificate's links only if it is stored in the login's namespace or in an ancestor. */
-  async #checkCertificateLogins(hasUnstored: boolean): Promise<void> {
+  async #addUnrevoked(holders: readonly PolicyHolder[]): Promise<void> {
     const { runtime, tally } = this.#search;
-    const report = (which: string): void =>
-      void this.#problems.add(`Logins with its ${which} are not blocked. Check the logins of the cert auth method.`);
-    if (!hasUnstored && this.#issuingNamespaces.size === 0) return;
-    for await (const scope of scanScopes(runtime, tally.scope)) {
-      if (!listItemMounts(runtime, scope).some(({ engine }) => engine.kind === 'cert')) continue;
-      if (hasUnstored) report('unstored certificates');
-      if ([...this.#issuingNamespaces].some((id) => !isWithin(scope, id)))
-        report('certificates from another namespace');
+    for await (const found of findUnrevoked(this.#search, (scope) => this.#listAcls(holders, scope))) {
+      if (this.#isFull()) return;
+      if (typeof found === 'string') this.#problems.add(found);
+      else {
+        const { scope, ...fields } = { ...found, blockedMs: tally.containment.blockedMs };
+        this.#add(createItem(runtime, { scope, mount: findItemMount(runtime, fields.mount) }, fields));
+      }
     }
   }
 
@@ -247,7 +244,6 @@ class ItemFinder {
     const routes = listUsedRoutes(runtime, use);
     this.#hasDerived ||= routes.some(({ route }) => route.issues !== undefined);
     this.#services.addUse(use);
-    if (routes.some(({ route }) => route.issues === 'certificate')) this.#issuingNamespaces.add(scope.id);
     if (isMerged) await this.#addFolder(use);
     // The scan revokes nothing at a source Vault, so no local declaration applies to a forwarded request.
     const exposed = routes.map((one) => (isForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
@@ -290,27 +286,35 @@ class ItemFinder {
       ...gaps.filter(({ reason }) => ['rollback', 'several'].includes(reason)).map(({ toMs }) => toMs),
     );
     if (gaps.some(({ reason }) => reason === 'rollback')) this.#problems.add(rollbackProblem);
-    const count = [...unlinked].reduce((sum, [scope, some]) => (isWithin(scope, tally.scope.id) ? sum + some : sum), 0);
+    const count = unlinked.count(tally.scope);
     if (count > 0 && this.#problems.size > 0 && this.#fromMs < evidence.startMs)
       this.#problems.add(
         `Orphan tokens, leases, secret IDs and certificates that record no origin were not revoked: ${count}.`,
       );
   }
 
-  async #addAllowed(callers: readonly PolicyHolder[], entityId: string): Promise<void> {
+  async #listOwnPolicies(entityId: string): Promise<readonly PolicyHolder[]> {
     const { runtime, call, tally } = this.#search;
     const { containment, scope: home } = tally;
     const grants = await mapYielding(listLogins(runtime, home, containment), ({ mount, path = '' }) =>
       findGrant(runtime, home, { job: call }, mount.path + path),
     );
-    const own = [containment, ...grants].map((one) => ({
+    return [containment, ...grants].map((one) => ({
       namespace: home.id,
       entityId,
       policies: one?.policies ?? [],
     }));
-    for await (const scope of scanScopes(runtime, home)) {
+  }
+
+  async #listAcls(holders: readonly PolicyHolder[], scope: Scope): Promise<ReadonlySet<Acl | undefined>> {
+    return new Set(await mapYielding(holders, (holder) => resolveAcl(this.#search.runtime, holder, scope)));
+  }
+
+  async #addAllowed(holders: readonly PolicyHolder[]): Promise<void> {
+    const { runtime, tally } = this.#search;
+    for await (const scope of scanScopes(runtime, tally.scope)) {
       if (this.#isFull()) return;
-      const acls = new Set(await mapYielding([...own, ...callers], (holder) => resolveAcl(runtime, holder, scope)));
+      const acls = await this.#listAcls(holders, scope);
       for (const mount of listItemMounts(runtime, scope))
         for (const acl of acls) {
           this.#checks++;

@@ -16,6 +16,7 @@ import type { Engine } from '@lockstep/contract/engine';
 import type { ManagedLogin } from '@lockstep/contract/inventory';
 import { serviceAliasPrefix } from '@lockstep/service/names';
 import { findEngine } from '../../apply/mount-engines.ts';
+import { isLeaseRevoked } from './lease-items.ts';
 
 /** A mount of the mount table, or the identity store. */
 export interface ItemMount {
@@ -24,6 +25,10 @@ export interface ItemMount {
   readonly engine: Engine;
   readonly maxLeaseTtlSeconds: number;
 }
+
+/** The arguments of {@link createItem}, with the mount's ID. */
+export type ItemDraft = Pick<ContainmentItem, 'kind' | 'path' | 'mount'> &
+  Partial<ContainmentItem> & { readonly scope: Scope };
 
 export function findItemMount(runtime: StateReader, id: string): ItemMount | undefined {
   const mounts = getSiblingMounts(id);
@@ -63,6 +68,7 @@ export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
   const mount = findItemMount(runtime, item.mount);
+  if (item.kind === 'lease') return item.isCertain || mount?.path !== item.mountPath || !isLeaseRevoked(runtime, item);
   if (mount !== undefined) return !isReplaced(runtime, mount, item);
   // A new mount at the same path may accept the same login credential.
   return (

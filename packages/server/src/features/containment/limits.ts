@@ -24,6 +24,8 @@ export const aclChecksPerContainmentMax = 2_000_000;
 export const callersPerScanMax = 1_000;
 /** Maximum credentials of each kind that a status lists. */
 export const credentialsListedMax = 20;
+/** Maximum certificates that a status looks up in one CRL. A million random serial numbers need about 14. */
+export const samplesPerCrlMax = 32;
 /** Maximum length of a listed credential's name. All listed names must fit in one fact. */
 export const listedNameLengthMax = 512;
 /** Maximum gaps in the recorded uses, paths of deleted mounts or unscanned services that a status lists. */

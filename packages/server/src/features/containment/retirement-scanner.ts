@@ -14,7 +14,7 @@ import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { recordInBatches } from '../../request/batches.ts';
-import type { Credential } from '../inventory/credentials.ts';
+import { type Credential, isCa } from '../inventory/credentials.ts';
 import { writeCarriedRetirements } from './carried-retirements.ts';
 import { recordsPerBatchMax, rescanPauseFactor, retirementsPerScanMax } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
@@ -80,15 +80,16 @@ export class RetirementScanner {
   }
 }
 
-/** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not a host's own certificates. */
-function isRetired({ kind, links }: Credential, findBlock: (principal: string) => Block | undefined): boolean {
+/** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not a host's own leaf certificates. */
+function isRetired(credential: Credential, findBlock: (principal: string) => Block | undefined): boolean {
+  const { kind, links } = credential;
   const requester = links.findLast(({ principal }) => parsePrincipal(principal, 'token') !== undefined);
   return links.some((link) => {
     const block = findBlock(link.principal);
     if (block === undefined) return false;
     return (
       refusesLink(block, link) ||
-      (kind === 'certificate' && block.releasedMs === 0 && link.timeMs === requester?.timeMs)
+      (kind === 'certificate' && !isCa(credential) && block.releasedMs === 0 && link.timeMs === requester?.timeMs)
     );
   });
 }

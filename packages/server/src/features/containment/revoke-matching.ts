@@ -1,17 +1,16 @@
-import type { Call } from '@lockstep/contract/engine';
 import { tryRecordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { findScope, rootScope } from '../../request/scope.ts';
 import { isClusterFailure } from '../../telemetry/job-failures.ts';
-import { type Credential, scanCredentialSources } from '../inventory/credentials.ts';
+import { type Credential, type ScanCall, scanCredentialSources } from '../inventory/credentials.ts';
 import { recordsPerBatchMax } from './limits.ts';
 import { buildRevocations } from './revocations.ts';
 
 interface RevocationScan<Owner> {
   /** Distinguishes the scans in reports of failures. */
   readonly kind: 'contained' | 'retired';
-  readonly call: Pick<Call, 'now' | 'signal'>;
+  readonly call: ScanCall;
   /** Returns the owners of a credential: the containments or retirements that require its revocation. */
   readonly match: (credential: Credential) => readonly Owner[];
 }

@@ -17,19 +17,19 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { recordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
-import type { Scope } from '../../request/scope.ts';
 import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
 import { countNames } from '../inventory/holdings.ts';
 import type { FlushMembers, MemberFlush } from '../inventory/uses/evidence.ts';
 import type { CarryoverRuntime } from './carried-retirements.ts';
 import { listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
-import { CredentialTally, isUnlinked, toCredentialList } from './credential-tally.ts';
+import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
 import { type RevocationResult, revokeMatching } from './revoke-matching.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
 import { SuspensionMonitor } from './suspension-monitor.ts';
+import { UnlinkedCredentials } from './unlinked-credentials.ts';
 
 interface ScannerOptions {
   readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures'>;
@@ -173,14 +173,18 @@ export class ContainmentScanner {
       targets.flatMap(({ tally }) => tally.containment.principals.map((principal) => ({ principal, tally }))),
       ({ principal }) => principal,
     );
-    const unlinked = new Map<Scope, number>();
+    const unlinked = new UnlinkedCredentials();
     const match = (credential: Credential): readonly CredentialTally[] => {
-      if (isUnlinked(credential)) unlinked.set(credential.scope, 1 + (unlinked.get(credential.scope) ?? 0));
+      unlinked.add(credential);
       const principals = [findLoginPrincipal(credential) ?? '', ...credential.links.map(({ principal }) => principal)];
       const tallies = new Set(principals.flatMap((one) => byPrincipal.get(one) ?? []).map(({ tally }) => tally));
       return [...tallies].filter((tally) => tally.add(runtime, credential));
     };
-    const result = await revokeMatching(runtime, { kind: 'contained', call, match });
+    const result = await revokeMatching(runtime, {
+      kind: 'contained',
+      call: { ...call, includesRevoked: true },
+      match,
+    });
     return { ...result, unlinked };
   }
 

@@ -5,9 +5,9 @@ import type * as json from '@lockstep/contract/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
-import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { areRequestedCallsAllowed } from '../../apply/external-calls.ts';
-import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { EngineRunner, StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getCallScope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createHoldings } from '../inventory/holdings.ts';
@@ -17,6 +17,7 @@ import { gapsListedMax } from './limits.ts';
 import { getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 import { listUnscannedServices } from './suspension-monitor.ts';
+import { isPublished } from './certificate-items.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -34,6 +35,22 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   certificate: [
     'valid_elsewhere',
     'Wait until the unstored or lost certificates expire, or replace the CA and dismiss this item.',
+  ],
+  'revoked-certificate': [
+    'valid_elsewhere',
+    "This CRL lacks revoked certificates, or cannot be read. Check the mount's config/crl and external key, and read its crl/rotate. If no peer uses this CRL, dismiss this item.",
+  ],
+  'ca-certificate': [
+    'valid_elsewhere',
+    "The principal signed this CA. Replace it where it is in use. Dismiss this item once every peer checks its parent's CRL, or no longer trusts the parent.",
+  ],
+  'imported-certificate': [
+    'valid_elsewhere',
+    "Imported certificates record no requester, and can log in. Find the principal's in the source Vault's audit log, contain their serial numbers, and dismiss this item.",
+  ],
+  lease: [
+    'valid_elsewhere',
+    'This lease was imported without an owner, or deleted with revoke-force. Revoke it. If it is gone, remove its credential where it is valid, and dismiss this item.',
   ],
   'ssh-certificate': [
     'valid_elsewhere',
@@ -69,7 +86,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
 };
 
 export async function readStatus(
-  runtime: StateReader,
+  runtime: EngineRunner,
   call: Call,
   containment: Containment,
   page: Page,
@@ -142,13 +159,17 @@ export function decodeScannedCredentials({
   return credentialsJson === '' ? { ending: none, spared: none, revoked: none.counts } : JSON.parse(credentialsJson);
 }
 
-export function filterOpenItems(
-  runtime: StateReader,
+export async function filterOpenItems(
+  runtime: EngineRunner,
   call: Call,
   items: readonly ContainmentItem[],
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
-  return filterYielding(items, (item) => isItemOpen(runtime, item, stableMs));
+  const open = await mapYielding(items, async (item) => {
+    if (!isItemOpen(runtime, item, stableMs)) return [];
+    return item.kind === 'revoked-certificate' && (await isPublished(runtime, call, item)) ? [] : [item];
+  });
+  return open.flat();
 }
 
 /** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */
@@ -234,10 +255,7 @@ export function listNotes(
       'Leases are not revoked until an operator runs `lockstep lease resume`.',
     ],
     [revoked.certificates > 0, 'A peer accepts a revoked certificate unless it checks the CRL or OCSP.'],
-    [
-      true,
-      'A login is not blocked if it uses a certificate that is unstored or from a child or sibling namespace, or a password or secret ID that the principal read or set for another.',
-    ],
+    [true, 'A login is not blocked if it uses a password or secret ID that the principal read or set for another.'],
     [
       !isCredential,
       'If the same password or key has logged in as another entity, at another mount or a deleted role, contain that entity too.',

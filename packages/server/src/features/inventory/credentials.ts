@@ -3,7 +3,7 @@ import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { deriveLoginPrincipal, getTokenLinks } from '@lockstep/auth/token/links';
 import { readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
 import type { StoredCredential } from '@lockstep/contract/credential-store';
-import type { Call } from '@lockstep/contract/engine';
+import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { MountId } from '@lockstep/contract/ids';
 import type { Link } from '@lockstep/contract/provenance.generated';
@@ -34,7 +34,10 @@ export type Credential = { readonly scope: Scope; readonly links: readonly Link[
   | { readonly kind: StoredCredential['kind']; readonly stored: StoredCredential; readonly mount: CredentialMount }
 );
 
-type ScanCall = Pick<Call, 'now' | 'signal'>;
+export interface ScanCall extends Pick<Call, 'now' | 'signal'> {
+  /** Adds the revoked certificates that have not expired. */
+  readonly includesRevoked?: boolean;
+}
 
 /** Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion. */
 export async function* scanCredentials(runtime: EngineRunner, call: ScanCall, top: Scope): AsyncGenerator<Credential> {
@@ -108,11 +111,7 @@ export async function* scanMount(
   scope: Scope,
   mount: CredentialMount,
 ): AsyncGenerator<Credential & { readonly kind: StoredCredential['kind'] }> {
-  const state = getScanState(runtime, mount.view.id);
-  for await (const stored of mount.store.scan({
-    ...runtime.createInternalCall(mount.view, call.now, call.signal),
-    state,
-  })) {
+  for await (const stored of mount.store.scan(createScanCall(runtime, call, mount.view), call.includesRevoked)) {
     requireActive(call);
     yield { kind: stored.kind, scope, stored, mount, links: resolveServiceLinks(runtime, stored.links) };
   }
@@ -135,6 +134,11 @@ export async function* scanServices(
   }
 }
 
+export const isCa = (credential: Credential): boolean => 'stored' in credential && credential.stored.isCa === true;
+
+export const isRevoked = (credential: Credential): boolean =>
+  'stored' in credential && credential.stored.revocation !== undefined;
+
 /** Returns the principal that a secret ID authenticates. Its links name its issuer instead. */
 export function findLoginPrincipal(credential: Credential): string | undefined {
   if (!('stored' in credential) || credential.stored.login === undefined) return undefined;
@@ -145,6 +149,11 @@ export function findLoginPrincipal(credential: Credential): string | undefined {
 export function findLeasedName(runtime: StateReader, { mount, payload }: Lease): string {
   const found = findMountedEngine(getRoutingState(runtime, getSiblingMounts(mount)), mount);
   return found?.engine.findLeasedName?.(payload, getScanState(runtime, MountId(mount))) ?? '';
+}
+
+/** Returns a call that only reads a mount's credentials. */
+export function createScanCall(runtime: EngineRunner, { now, signal }: ScanCall, mount: MountView): Call {
+  return { ...runtime.createInternalCall(mount, now, signal), state: getScanState(runtime, mount.id) };
 }
 
 /** Returns a mount's state without tracking its reads. */

@@ -12,6 +12,7 @@ import {
   findLeasedName,
   findLoginPrincipal,
   getScanState,
+  isCa,
   scanCredentials,
   scanTokens,
 } from './credentials.ts';
@@ -120,7 +121,7 @@ export function formatHolding(
     id,
     namespace: credential.scope.path.slice(scope.path.length),
     path,
-    name,
+    name: isCa(credential) ? `CA: ${name}` : name,
     expire_time: expiresMs === 0 ? null : new Date(expiresMs).toISOString(),
     handed_over: isHandedOver,
   };

@@ -85,8 +85,7 @@ export function isCleanupTransaction({ facts, expects }: Transaction): boolean {
     if (fact?.type === 'dependentsCleanedUp') return true;
     if (fact?.type === 'tokenRevoked') endedKeys.add(tokenStorageKey(fact.id));
     const lease = isLeaseMount(mount) ? leaseFacts.decode(bytes) : undefined;
-    if (lease?.type === 'leaseRevocationsStarted' || lease?.type === 'leasesDeleted')
-      for (const id of lease.ids) endedKeys.add(leaseKey(id));
+    if (lease !== undefined && 'ids' in lease) for (const id of lease.ids) endedKeys.add(leaseKey(id));
   }
   return expects.length > 0 && expects.every((expect) => expect.kind === 'unchanged' && endedKeys.has(expect.key));
 }

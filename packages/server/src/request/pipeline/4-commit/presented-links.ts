@@ -3,7 +3,6 @@ import type { LoginGrant } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { provenanceClaim } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { parseCertificateForPathValidation } from '@lockstep/x509/path/path-certificate';
 import { readCertificateOrigin } from '@lockstep/x509/provenance-extension';
@@ -11,8 +10,7 @@ import { readUris } from '@lockstep/x509/uri-names';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin } from '../3-admit/request-caller.ts';
-import { listCredentialMounts } from '../../resolve-mount.ts';
-import type { Scope } from '../../scope.ts';
+import { listChainLinks } from './chain-links.ts';
 
 /**
  * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
@@ -27,7 +25,9 @@ export function listPresentedLinks(
   return [
     ...(grant.provenance ?? []),
     ...texts.flatMap((text) => readJwtLinks(runtime, text)),
-    ...(certificate === undefined ? [] : readCertificateLinks(runtime, admitted.scope, certificate)),
+    ...(certificate === undefined
+      ? []
+      : listChainLinks(runtime, admitted.scope, certificate, grant.issuers ?? admitted.call.from?.authorities ?? [])),
   ];
 }
 
@@ -65,16 +65,4 @@ function parseClaims(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function readCertificateLinks(runtime: StateReader, scope: Scope, der: Uint8Array): readonly Link[] {
-  const { serial, tbs, spki, signed } = readCertificateOrigin(der);
-  const mounts = [...scope.ancestors, scope.id].flatMap((namespace) => listCredentialMounts(runtime, namespace));
-  const stored = mounts.flatMap(({ view: mount, store }) => {
-    const state = ignoreConflicts(runtime.state(mount.id), "a certificate's links never change");
-    const found = store.findCertificate?.({ state, mount }, serial);
-    // Compare without the signature, because anyone can turn an ECDSA signature into another valid one.
-    return found !== undefined && Buffer.from(found.der).includes(Buffer.from(tbs)) ? found.links : [];
-  });
-  return [...verifyLinks(runtime.state(clusterMounts.token), signed, { spki }), ...stored];
 }

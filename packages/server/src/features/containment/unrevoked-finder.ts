@@ -1,0 +1,67 @@
+import { refusesLinks } from '@lockstep/auth/token/containment/blocks';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { readForgottenLeaseMs, scanAbandonedLeases } from '@lockstep/engine-system/leases/read-leases';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { getRoutingState, type Scope } from '../../request/scope.ts';
+import { resolveServiceLinks } from '../../request/service-links.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import type { CredentialTally } from './credential-tally.ts';
+import { findItemMount, type ItemDraft } from './items.ts';
+import { describeLease } from './lease-items.ts';
+import type { UnlinkedCredentials } from './unlinked-credentials.ts';
+
+interface UnrevokedSearch {
+  readonly runtime: StateReader;
+  readonly tally: CredentialTally;
+  readonly unlinked: UnlinkedCredentials;
+}
+
+const forgottenProblem =
+  'Too many leases were deleted with revoke-force to record their owners. Check that their credentials have been removed.';
+
+/**
+ * Yields the items of the certificates and leases that may work elsewhere after a scan, and the problems of their evidence.
+ *
+ * @param listAcls - Returns the principal's ACLs in a namespace. An imported credential is listed if one allows its path.
+ */
+export async function* findUnrevoked(
+  search: UnrevokedSearch,
+  listAcls: (scope: Scope) => Promise<ReadonlySet<Acl | undefined>>,
+): AsyncGenerator<ItemDraft | string> {
+  const { runtime, tally } = search;
+  const pacer = { yieldedAtMs: performance.now() };
+  yield* tally.certificates.list();
+  for await (const scope of scanScopes(runtime, tally.scope)) {
+    const forgottenMs = readForgottenLeaseMs(getScanState(runtime, scope.mounts.lease));
+    if (forgottenMs > Math.max(0, tally.containment.createdMs - runtime.time.offsetMs)) yield forgottenProblem;
+    let acls: ReadonlySet<Acl | undefined> | undefined;
+    for await (const item of scanCandidates(search, scope)) {
+      await yieldIfTimeSliceElapsed(pacer);
+      acls ??= await listAcls(scope);
+      if (item.isCertain === true || [...acls].some((acl) => acl !== undefined && mayObtain(runtime, acl, item)))
+        yield item;
+    }
+  }
+}
+
+async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, scope: Scope): AsyncGenerator<ItemDraft> {
+  const { containment } = tally;
+  // Tokens are not imported, so a token obtained nothing from the source Vault except through recorded uses.
+  const hasImports = containment.kind !== 'token';
+  for await (const { id, mount, links, issuedMs } of scanAbandonedLeases(getScanState(runtime, scope.mounts.lease))) {
+    const isCertain = refusesLinks(containment, resolveServiceLinks(runtime, links));
+    if (isCertain || (hasImports && links.length === 0))
+      yield { ...describeLease(scope, findItemMount(runtime, mount), id), isCertain, lastUsedMs: issuedMs };
+  }
+  for (const { id } of hasImports ? readMountTable(getRoutingState(runtime, scope.mounts)).mounts : []) {
+    const mount = findItemMount(runtime, id);
+    if (mount !== undefined) yield* unlinked.scanImported(runtime, scope, mount);
+  }
+}
+
+function mayObtain(runtime: StateReader, acl: Acl, { kind, mount, name = '' }: ItemDraft): boolean {
+  if (kind !== 'lease') return acl.grantsBelow(findItemMount(runtime, mount)?.path ?? '');
+  return acl.capabilities(name.slice(0, name.lastIndexOf('/'))).some((one) => one !== 'deny' && one !== 'list');
+}

@@ -1,0 +1,178 @@
+import { X509Certificate } from 'node:crypto';
+import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
+import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
+import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/provenance-extension';
+import { loadSigningKey } from '@lockstep/x509/sign-der';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, createCsr, keyPair, setUpFleet } from './fleet.fixture.ts';
+
+const node = await startTestNode({ hasTls: true });
+const root = new Client({ node });
+const role = { allow_any_name: true, key_type: 'ec', ttl: '1h' };
+const sign = (client: Client, path: string, csr = createCsr('app')): Promise<string> =>
+  client.ask(path, { csr, ttl: path.includes('intermediate') ? '99h' : '1h' }, 'data.certificate');
+const logIn = (client: Client, name = ''): Promise<Client> => client.obtain('auth/cert/login', { name });
+const tryLogin = async (client: Client, name = ''): Promise<number> =>
+  (await client.with({ token: '' }).send('auth/cert/login', { name })).status;
+const listValid = async (principal: string): Promise<readonly string[]> =>
+  (await root.waitForScan(principal)).valid_elsewhere.items.map(({ kind }) => kind);
+
+beforeAll(() => setUpFleet(root));
+afterAll(() => node.close());
+
+async function enableCa(mount: string, client = root): Promise<void> {
+  await client.ask(`sys/mounts/${mount}`, { type: 'pki' });
+  const ca = { common_name: mount, key_type: 'ec', ttl: '700h' };
+  const certificate = await client.ask(`${mount}/root/generate/internal`, ca, 'data.certificate');
+  await client.ask(`${mount}/roles/web`, role);
+  await root.ask(`auth/cert/certs/${mount}`, { certificate, token_policies: 'all' });
+}
+
+/** Returns a client with a certificate that the CA's holder has signed outside the cluster. */
+async function issueBelow(ca: TestCertificate, ...chain: readonly TestCertificate[]): Promise<Client> {
+  const { pem, signer } = await ca.issue({ commonName: 'below' });
+  const key = String(signer.key.export({ type: 'pkcs8', format: 'pem' }));
+  return root.with({ cert: [pem, ...chain.map((one) => one.pem)].join('\n'), key });
+}
+
+async function signCa(client: Client, commonName: string): Promise<TestCertificate> {
+  const key = await generateTestKeyPair({ type: 'ec', bits: 256 });
+  const { raw } = new X509Certificate(
+    await sign(client, 'pki/root/sign-intermediate', buildCsrPem({ key, commonName })),
+  );
+  return new TestCertificate(raw, loadSigningKey({ type: 'ec', bits: 256, pkcs8: key.pkcs8 }), Date.now());
+}
+
+test('refuses a certificate that no mount of the namespace stores, whatever extension its CSR had', async () => {
+  await root.ask('pki/roles/unstored', { ...role, no_store: true });
+  await root.ask('sys/namespaces/team', {});
+  await enableCa('child', root.with({ namespace: 'team/' }));
+  await enableCa('deleted');
+  const thief = await root.enroll('thief');
+  const innocent = await sign(root, 'pki/sign/unstored');
+  const { signed } = readCertificateOrigin(new X509Certificate(innocent).raw);
+  const forged = [signed, 'AAAA'].map((text) =>
+    buildCsrPem({ key: keyPair, commonName: 'app', extensions: [buildProvenanceExtension(text)] }),
+  );
+  const certificates = await Promise.all([
+    ...['pki/sign/unstored', 'team/child/sign/web', 'deleted/sign/web'].map((path) => sign(thief, path)),
+    ...forged.map((csr) => sign(thief, 'pki/sign-verbatim/unstored', csr)),
+  ]);
+  await root.ask('sys/mounts/deleted', 'DELETE');
+  const tokens = await Promise.all(certificates.map((cert) => logIn(root.with({ cert }))));
+  await root.block('thief');
+  for (const token of tokens) expect.soft(await token.works()).toBe(false);
+  for (const cert of certificates) expect.soft(await tryLogin(root.with({ cert }))).toBe(403);
+  expect(await tryLogin(root.with({ cert: innocent }))).toBe(200);
+});
+
+test('revokes and lists the CAs that the principal signed, and refuses all below them', async () => {
+  const thief = await root.enroll('signer');
+  const [ca, own] = [await signCa(thief, 'Rogue'), await TestCertificate.root('Own', Date.now())];
+  const sub = await ca.issue({ commonName: 'Sub', isCa: true });
+  const crossed = await thief.ask('pki/root/sign-self-issued', { certificate: own.pem }, 'data.certificate');
+  await root.ask('auth/cert/certs/rogue', { certificate: ca.pem });
+  const logins = [
+    [await issueBelow(sub, sub, ca), 'pki'],
+    [await issueBelow(ca), 'rogue'],
+    [await issueBelow(own, new TestCertificate(new X509Certificate(crossed).raw, own.signer, 0)), 'pki'],
+  ] as const;
+  const tokens = await Promise.all(logins.map(([client, name]) => logIn(client, name)));
+  const bystander = await logIn(root.with({ cert: `${await sign(root, 'pki/sign/web')}\n${ca.pem}` }));
+  await root.block('signer');
+  for (const token of tokens) expect.soft(await token.works()).toBe(false);
+  for (const [client, name] of logins) expect.soft(await tryLogin(client, name)).toBe(403);
+  expect(await listValid('signer')).toEqual(['ca-certificate', 'ca-certificate']);
+  expect((await root.send('pki/crl')).bytes.includes(ca.parsed.serial, 0, 'hex')).toBe(true);
+  expect(await bystander.works()).toBe(true);
+});
+
+test("an offboarding spares an administrator's CA, and each preview shows it", async () => {
+  const admin = await root.enroll('admin');
+  await admin.ask('pki/issue-many/web', { requests: Array.from({ length: 60 }, () => ({ common_name: 'a' })) });
+  const ca = await signCa(admin, 'Company');
+  node.advance(1000);
+  const preview = (since: string): Promise<ContainmentPreview> =>
+    root.ask('sys/containment/contain', { principal: 'admin', dry_run: true, since });
+  const listed = expect.objectContaining({ name: 'CA: Company', handed_over: true });
+  expect((await preview('')).ending.items).toContainEqual(listed);
+  expect((await preview('0s')).spared.items).toContainEqual(listed);
+  expect((await root.contain('admin', { since: '0s' })).valid_elsewhere.total).toBe(0);
+  expect(await tryLogin(await issueBelow(ca, ca))).toBe(200);
+  expect((await root.send('pki/crl')).bytes.includes(ca.parsed.serial, 0, 'hex')).toBe(false);
+});
+
+test('a client renews its own certificate through any number of CAs', async () => {
+  await enableCa('issuing');
+  let client = root;
+  for (let generation = 0; generation < 12; generation++) {
+    const request = { common_name: `CA ${generation}`, key_type: 'ec' };
+    const csr = await root.ask('issuing/intermediate/generate/internal', request, 'data.csr');
+    const certificate = await sign(await root.enroll(`admin-${generation}`), 'pki/root/sign-intermediate', csr);
+    const id = await root.ask('issuing/intermediate/set-signed', { certificate }, 'data.imported_issuers.0');
+    client = await logIn(root.with({ cert: `${await sign(client, `issuing/issuer/${id}/sign/web`)}\n${certificate}` }));
+  }
+  await root.block('admin-11');
+  expect(await client.works()).toBe(false);
+});
+
+test('lists revoked certificates whenever the served CRL lacks one', async () => {
+  await enableCa('late');
+  await root.ask('late/config/crl', { auto_rebuild: true, expiry: '87600h' });
+  const thief = await root.enroll('delayed');
+  for (const ttl of ['9h', '1h']) {
+    await root.ask('late/crl/rotate');
+    node.advance(2000);
+    const serial_number = await thief.ask('late/issue/web', { common_name: 'a', ttl }, 'data.serial_number');
+    await root.ask('late/revoke', { serial_number });
+  }
+  expect((await root.contain('delayed')).is_resolved).toBe(false);
+  for (const [path, body, isResolved] of [
+    ['crl/rotate', undefined, true],
+    ['config/crl', { disable: true }, false],
+    ['config/crl', { disable: false, max_crl_entries: 1 }, false],
+    ['config/crl', { max_crl_entries: 2 }, true],
+    ['issuer/default', { usage: 'read-only' }, false],
+    ['issuer/default', 'DELETE', false],
+  ] as const) {
+    await root.ask(`late/${path}`, body);
+    expect((await root.readStatus('delayed')).is_resolved, JSON.stringify(body)).toBe(isResolved);
+  }
+  expect(await listValid('delayed')).toEqual(['revoked-certificate']);
+});
+
+test('checks the shard that a certificate names, although the complete CRL is too large', async () => {
+  await enableCa('sharded');
+  await root.ask('sharded/config/crl', { max_crl_entries: 19 });
+  await root.ask('sharded/config/urls', {
+    enable_templating: true,
+    crl_distribution_points: 'http://127.0.0.1/{{crl_shard}}/der',
+  });
+  const requests = Array.from({ length: 20 }, () => ({ common_name: 'a' }));
+  await (await root.enroll('many')).ask('sharded/issue-many/web', { requests });
+  expect((await root.contain('many')).is_resolved).toBe(true);
+  await root.ask('sharded/config/crl', { disable: true });
+  expect((await root.readStatus('many')).is_resolved).toBe(false);
+});
+
+test('lists imported certificates for those who may use their mount', async () => {
+  await enableCa('imported');
+  await root.ask('imported/import/certs', { certificates: [{ certificate: await sign(root, 'pki/sign/web') }] });
+  await root.enroll('veteran');
+  await root.enroll('stranger', 'default');
+  for (const name of ['veteran', 'stranger']) await root.block(name);
+  expect([await listValid('veteran'), await listValid('stranger')]).toEqual([['imported-certificate'], []]);
+  await root.ask('sys/mounts/imported', 'DELETE');
+});
+
+test('refuses a certificate that a restore has lost', async () => {
+  const thief = await root.enroll('restored');
+  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  const client = root.with({ cert: await sign(thief, 'pki/sign/web') });
+  await root.contain('restored');
+  await root.ask('sys/storage/raft/snapshot', bytes);
+  expect(await tryLogin(client)).toBe(403);
+  expect(await listValid('restored')).toContain('revoked-certificate');
+});
