@@ -90,3 +90,33 @@ test('a containment lists the services that its principal wrote', async () => {
     .poll(async () => JSON.stringify(await admin.write('sys/containment/status', { principal })))
     .toContain(path);
 });
+
+async function move(admin: Session, from: string, to: string): Promise<string> {
+  const { data, warnings } = await admin.write('sys/remount', { from, to });
+  const status = `sys/remount/status/${Object(data).migration_id}`;
+  await expect.poll(() => admin.read('data.migration_info.status', status)).toBe('success');
+  return String(warnings);
+}
+
+test("no write deletes the hosts' login role after another mount has taken its path", async () => {
+  const { admin, team } = await createShop();
+  await team.write(path, onHosts);
+  await admin.write('sys/remount', { from: 'auth/approle', to: 'auth/machines' });
+  await admin.write('sys/auth/approle', { type: 'approle' });
+  await expect(team.write(path, onHosts)).rejects.toThrow('auth/machines/role/hosts-web');
+  await expect(admin.write('sys/hosts/groups/web/invite', { name: 'a' })).rejects.toThrow('move the mount back');
+  await admin.send('GET', 'auth/machines/role/hosts-web');
+  await admin.send('DELETE', 'auth/machines/role/hosts-web');
+  await admin.write(path, onHosts);
+  await admin.send('GET', 'auth/approle/role/hosts-web');
+});
+
+test('moving the SPIFFE mount back repairs a group that has lost a service meanwhile', async () => {
+  const { admin, team } = await createShop();
+  for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
+  await move(admin, 'spiffe', 'ids');
+  await team.send('DELETE', 'sys/services/shop-cart');
+  await admin.write('sys/remount', { from: 'ids', to: 'spiffe' });
+  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-orders']);
+  await team.write('sys/services/shop-mail', onHosts);
+});

@@ -13,6 +13,7 @@ import {
   type HostedService,
 } from '@lockstep/service/expand-host-group';
 import {
+  appRoleMount,
   getHostGroupRoleName,
   loginAudience,
   requireName,
@@ -57,7 +58,7 @@ export async function removeHostedService(requests: NestedRequests, name: string
   if (services.length === 0 && !group.hasHosts) return await deleteHostGroup(requests, group);
   const owned = [
     deriveHostGroupPolicy(name, services),
-    ...deriveHostGroupSpiffeRole(name, services, await loadEnvironment(requests, [])),
+    ...(await deriveMovableSpiffeRole(requests, group, services)),
   ].filter((object) => findOwned(requests, object, group.derived) !== undefined);
   // The AppRole does not depend on the services, and stays as it is.
   const { byId } = readMountTable(requests.runtime.state(requests.scope.mounts.system));
@@ -80,6 +81,32 @@ export async function removeHostedService(requests: NestedRequests, name: string
   });
   const derived = group.derived.flatMap((old) => [...kept, ...written].filter(({ mount }) => mount === old.mount));
   record(requests, { type: 'hostGroupWritten', ...group, services: services.map((one) => one.name), derived });
+}
+
+/** Derives a group's SPIFFE role in the mount that has it, so that the role still works if a moved mount returns. */
+async function deriveMovableSpiffeRole(
+  requests: NestedRequests,
+  group: HostGroup,
+  services: readonly HostedService[],
+): Promise<readonly DerivedObject[]> {
+  const mount = findRoleMount(requests, group, 'spiffe');
+  if (mount === undefined) return [];
+  const config = await requests.read(`${mount}config`);
+  const environment = { findMount: () => ({ path: spiffeMount, type: 'spiffe' }), readObject: () => config };
+  return deriveHostGroupSpiffeRole(group.name, services, environment).map((role) => ({
+    ...role,
+    path: mount + role.path.slice(spiffeMount.length),
+  }));
+}
+
+/** Returns the current path of the mount that has a group's role. */
+function findRoleMount(
+  { runtime, scope }: NestedRequests,
+  group: HostGroup,
+  kind: 'approle' | 'spiffe',
+): string | undefined {
+  const { byId } = readMountTable(runtime.state(scope.mounts.system));
+  return group.derived.map(({ mount }) => byId.get(mount)).find((one) => one?.kind === kind && !one.isClosing)?.path;
 }
 
 /** Removes a service from an edited SPIFFE role. Returns false if the role would allow no workload, and must be deleted. */
@@ -135,6 +162,14 @@ async function writeHostGroup(
   services: readonly HostedService[],
 ): Promise<void> {
   const { name } = group;
+  const mount = findRoleMount(requests, group, 'approle') ?? appRoleMount;
+  const role = `${mount}role/${getHostGroupRoleName(name)}`;
+  // Replacing the role would delete the secret IDs of all hosts.
+  if (mount !== appRoleMount && (await requests.read(role)) !== undefined)
+    throw createGroupError(
+      name,
+      `has its login role at ${role}; move the mount back to ${appRoleMount}, or delete that role and enroll the hosts again`,
+    );
   const objects = expandHostGroup(name, services, await loadEnvironment(requests, []));
   const derived = await reconcileObjects(requests, objects, group.derived, {
     refuse: (_, rule) => createGroupError(name, rule),
