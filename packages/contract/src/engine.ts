@@ -353,8 +353,8 @@ export interface Call {
   readonly passwordPolicy: (name: string) => PasswordPolicy;
   /** The node's settings and identity. Undefined outside the root namespace; see `requireNodeEnvironment`. */
   readonly environment: NodeEnvironment | undefined;
-  /** The database plugins that the mount's namespace may use. Returns the same array until they change. */
-  readonly databasePlugins: () => readonly PluginFile[];
+  /** The database plugins that the namespace may use, or `all` for a revocation. Returns the same array until they change. */
+  readonly databasePlugins: (selection?: 'all') => readonly PluginFile[];
   /**
    * Runs CPU-intensive work in a worker thread. The worker imports `module` and calls its `exportName` function with
    * `argument`, which must be structured-cloneable.

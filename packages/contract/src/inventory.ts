@@ -75,6 +75,11 @@ export interface EngineInventory {
   readonly findRoleAlias?: (state: ReadableState, role: string) => string | undefined;
   /** Reports whether a role still has the credential with a `LoginGrant.credentialAccessor`. */
   readonly hasAccessor?: (state: ReadableState, role: string, accessor: string) => boolean;
+  /** Reports whether the mount needs a database plugin to revoke a lease. */
+  readonly hasPluginLeases?: (
+    state: ReadableState,
+    plugin: { readonly name: string; readonly version: string },
+  ) => Promise<boolean>;
   /** Set by an engine that stores key-value secrets. */
   readonly secrets?: SecretCatalog;
 }

@@ -46,6 +46,18 @@ export function requireDatabaseKind(call: PluginCatalog, { pluginName, pluginVer
   );
 }
 
+/** Lets a revocation use a connection's plugin after the namespace has lost it. Such a plugin never replaces a built-in type. */
+export function allowWithdrawnPlugin(call: Call, { pluginName, pluginVersion }: PluginReference): Call {
+  const isBuiltIn = pluginVersion === '' && builtInPluginNames.includes(pluginName);
+  if (isBuiltIn || call.databasePlugins().some(({ name }) => name === pluginName)) return call;
+  return {
+    ...call,
+    databasePlugins: () => call.databasePlugins('all'),
+    // Each refused request would close the plugin in the ordinary cache.
+    keep: (name, make) => call.keep(`withdrawn-${name}`, make),
+  };
+}
+
 /**
  * Returns the version for a connection that specifies none: the unversioned plugin if there is one, otherwise the
  * newest.

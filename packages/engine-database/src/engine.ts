@@ -34,6 +34,7 @@ import { importRoutes } from './rotations/import-routes.ts';
 import { rotateStaticRoleIfDue, staticRotationTimer } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
 import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
+import { hasPluginLeases } from './connections/find-connection.ts';
 
 const route = createRouteFactory<DatabaseFact>();
 
@@ -82,6 +83,7 @@ export const database: Engine = defineEngine<DatabaseFact>({
   irreplaceableLists: { config: 'root passwords', 'static-roles': 'rotated passwords' },
   facts: databaseFacts,
   inventory: {
+    hasPluginLeases,
     findRevision: (state, name) => {
       // A read can return the pending password.
       const role = findStaticRole(state, name);

@@ -39,9 +39,11 @@ export function applyPluginFact(before: readonly CatalogedPlugin[], fact: Plugin
   }
 }
 
-type PluginId = Pick<RegisteredPlugin, 'name' | 'version' | 'engineClass'>;
+/** Identifies an entry of the catalog. */
+export type PluginId = Pick<RegisteredPlugin, 'name' | 'version' | 'engineClass'>;
 
-function isSamePlugin(one: PluginId, other: PluginId): boolean {
+/** Reports whether two references name the same entry of the catalog. */
+export function isSamePlugin(one: PluginId, other: PluginId): boolean {
   return one.name === other.name && one.version === other.version && one.engineClass === other.engineClass;
 }
 

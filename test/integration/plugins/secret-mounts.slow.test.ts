@@ -1,8 +1,12 @@
+import { hash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { ScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixture';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Client } from '../containment/fleet.fixture.ts';
+import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 import { countPoints, createToken, PluginDirectory, runScript, waitForPoint } from './scripted-mounts.fixture.ts';
 
 const directory = new PluginDirectory();
@@ -262,4 +266,50 @@ describe('leases', () => {
     await node.data('DELETE', 'sys/mounts/moved');
     expect(plugin.listUsers()).toEqual([]);
   });
+});
+
+it('revokes the leases of a withdrawn plugin, and keeps its catalog entry until then', async () => {
+  const own = await directory.register(node, 'withdrawn');
+  const [access, entry] = ['sys/config/namespace-access/former', 'sys/plugins/catalog/secret/withdrawn'];
+  await node.data('POST', 'sys/namespaces/former', {});
+  await node.data('POST', access, { plugins: ['withdrawn'] });
+  await node.data('POST', 'former/sys/mounts/p', { type: 'withdrawn' });
+  const lease = { lease_id: (await node.call('GET', 'former/p/creds/web')).body['lease_id'] };
+  await node.data('POST', access, { plugins: [] });
+  await expect(node.data('POST', 'former/sys/leases/renew', lease)).rejects.toThrow('may not use the plugin');
+  expect.soft((await node.call('DELETE', entry)).text).toContain('leases of former/p/');
+  expect(own.listUsers()).toHaveLength(1);
+  await node.data('POST', 'former/sys/leases/revoke', { ...lease, sync: true });
+  expect(own.listUsers()).toEqual([]);
+  await node.data('DELETE', entry);
+});
+
+it('issues no lease from the instance of a deregistered plugin', async () => {
+  const own = await directory.mount(node, 'deregistered');
+  await node.data('DELETE', 'sys/plugins/catalog/secret/deregistered');
+  await expect(node.data('GET', 'deregistered/creds/web')).rejects.toThrow('not in the catalog');
+  expect(own.listUsers()).toEqual([]);
+});
+
+it('revokes the leases of a withdrawn database plugin, and keeps its catalog entry until then', async () => {
+  const system = new FakeExternalSystem();
+  const connection = { plugin_name: 'ledger', address: await system.start(), allowed_roles: '*' };
+  onTestFinished(() => system.stop());
+  const script = `#!/bin/sh\nexec "${process.execPath}" "${getExternalSystemPlugin().path}"\n`;
+  writeFileSync(join(directory.path, 'ledger'), script, { mode: 0o755 });
+  const [access, entry] = ['sys/config/namespace-access/bank', 'sys/plugins/catalog/database/ledger'];
+  await node.data('POST', entry, { command: 'ledger', sha256: hash('sha256', script) });
+  await node.data('POST', 'sys/namespaces/bank', {});
+  await node.data('POST', access, { plugins: ['ledger'] });
+  await node.data('POST', 'bank/sys/mounts/db', { type: 'database' });
+  await node.data('POST', 'bank/db/config/main', connection);
+  await node.data('POST', 'bank/db/roles/web', { db_name: 'main', creation_statements: ['create'] });
+  const { lease_id } = (await node.call('GET', 'bank/db/creds/web')).body;
+  await node.data('DELETE', access);
+  expect.soft((await node.call('DELETE', entry)).text).toContain('leases of bank/db/');
+  expect(system.accounts.size).toBe(1);
+  await node.data('POST', 'bank/sys/leases/revoke', { lease_id, sync: true });
+  expect(system.accounts.size).toBe(0);
+  await node.data('DELETE', entry);
+  await expect(node.data('GET', 'bank/db/creds/web')).rejects.toThrow('plugin not found');
 });

@@ -4,7 +4,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Connection, connectionCodec } from '../facts.generated.ts';
-import { connectionStorageKey, deletedConnectionStoragePrefix } from '../keys.ts';
+import { connectionStorageKey, deletedConnectionStoragePrefix, leaseCountStorageKey } from '../keys.ts';
+import { readCounter } from '@lockstep/contract/counter';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
@@ -42,4 +44,19 @@ export function requireConnectionForRole(
 /** Reports whether `allowed_roles` matches a role, which may then run statements as the connection's administrator. */
 export function allowsRole({ allowedRoles }: Connection, roleName: string): boolean {
   return allowedRoles.some((pattern) => matchesGlob(pattern, roleName));
+}
+
+/** Implements `EngineInventory.hasPluginLeases`. */
+export async function hasPluginLeases(
+  state: ReadableState,
+  plugin: { readonly name: string; readonly version: string },
+): Promise<boolean> {
+  const prefix = leaseCountStorageKey('');
+  for await (const key of scanKeys(state, prefix)) {
+    const name = key.slice(prefix.length);
+    const connection = findDeletedConnection(state, name) ?? findConnection(state, name);
+    const usesPlugin = connection?.pluginName === plugin.name && connection.pluginVersion === plugin.version;
+    if (usesPlugin && readCounter(state.get(key)) > 0) return true;
+  }
+  return false;
 }

@@ -16,6 +16,7 @@ import {
 } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { resolveDatabaseUsername } from './resolve-username.ts';
+import { allowWithdrawnPlugin } from '../databases.ts';
 
 /** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
 export async function renewLeasedUser(
@@ -60,7 +61,7 @@ export async function dropLeasedUser(call: Call, lease: IssuedLeaseOrToken): Pro
   const connection = deleted ?? requireConnection(call.state, name);
   const isCurrent = role?.connection === name && deleted === undefined && allowsRole(connection, role.name);
   const { revocationStatements: statements } = isCurrent ? role : leased;
-  await withDatabase(call, connection, (database) =>
+  await withDatabase(allowWithdrawnPlugin(call, connection), connection, (database) =>
     database.dropUser({ username: resolveDatabaseUsername(call.state, username), hosts, statements }, call.signal),
   );
   return {

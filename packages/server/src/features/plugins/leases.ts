@@ -21,6 +21,7 @@ import { issuedPayloadBytesMax } from './limits.ts';
 import type { PluginMount } from './plugin-mount.ts';
 import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
 import { getTenantId } from '../../request/scope.ts';
+import { isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 
 /** What a plugin gets back when its lease is renewed or revoked. */
 export interface PluginLease {
@@ -98,12 +99,16 @@ export function requireValidCaller(runtime: Runtime, { expects, owner }: CallerT
 
 function buildLeaseChanges(
   runtime: Runtime,
-  { scope, view }: PluginMount,
+  { scope, view, plugin, class: engineClass }: PluginMount,
   lease: Lease,
 ): Parameters<LogWriter['recordFacts']>[0] {
   const current = readMountTable(runtime.state(scope.mounts.system)).byId.get(view.id);
   if (current === undefined || current.isClosing || !lease.id.startsWith(current.path))
     throw new LockstepError('failed-precondition', 'the mount was disabled or moved while the request was in flight');
+  // An instance outlives its catalog entry, but no later instance could revoke the lease.
+  const catalog = readPlugins(runtime.state(clusterMounts.system));
+  if (!catalog.some(({ registered }) => isSamePlugin(registered, { ...(current.plugin ?? plugin), engineClass })))
+    throw new LockstepError('failed-precondition', `the plugin "${plugin.name}" is not in the catalog; register it`);
   const charged = chargeLeaseIssuance(runtime, lease);
   if (charged.refusal !== undefined) throw charged.refusal;
   return {

@@ -52,7 +52,7 @@ export function findStopReason(
   if (!runtime.areExternalCallsAllowed())
     return stop('a restore, recovery or promotion has paused changes to other systems; run lockstep lease resume');
   if (!isPluginAllowed(runtime, scope, plugin.name))
-    return stop(`the namespace may not use the plugin "${plugin.name}"; see sys/config/namespace-access`);
+    return stop(`the namespace may not use the plugin "${plugin.name}"; see sys/config/namespace-access`, true);
   if (isDisabled) return stop('the mount is disabled', true);
   const records = listEnclosingTenants(scope).map((id) => readNamespace(runtime.state(clusterMounts.namespace), id));
   if (records.some((record) => record?.deletion !== undefined)) return stop('the namespace is being deleted', true);

@@ -8,7 +8,7 @@ import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/d
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
-import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
@@ -17,8 +17,7 @@ import { listPluginMounts } from './mount-plugins.ts';
 import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
 import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
-
-type MountStateReader = Pick<StateReader, 'state'>;
+import { requireNoLeases } from './remaining-leases.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -40,7 +39,7 @@ const registration = {
 
 /** Returns the `sys/plugins` routes, which manage the catalog, followed by `others`. */
 export function pluginRoutes(
-  runtime: MountStateReader,
+  runtime: StateReader,
   plugins: PluginCatalog,
   others: readonly Route<SystemFact>[],
 ): Engine {
@@ -101,7 +100,7 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   ];
 }
 
-function writeRoutes(runtime: MountStateReader, plugins: PluginCatalog): readonly Route<SystemFact>[] {
+function writeRoutes(runtime: StateReader, plugins: PluginCatalog): readonly Route<SystemFact>[] {
   return [
     route.reviewed({
       operation: 'write',
@@ -169,16 +168,15 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
   return { name, version: canonicalizeVersion(version), command, sha256, args, env, engineClass };
 }
 
-/** As in Vault, a plugin can be removed while it is mounted, and removing an absent entry succeeds. */
-function deregister(
-  runtime: MountStateReader,
+/** As in Vault, a plugin can be removed while it is mounted, and removing an absent entry succeeds. Its leases must have ended. */
+async function deregister(
+  runtime: StateReader,
   call: Call,
   fields: FieldValues<typeof pluginFields>,
-): Decision<SystemFact> {
+): Promise<Decision<SystemFact>> {
   const { name } = fields;
   const [engineClass, version] = [getEngineClass(requireType(fields.type)), canonicalizeVersion(fields.version)];
-  const isRemoved = (one: Pick<RegisteredPlugin, 'name' | 'version' | 'engineClass'>): boolean =>
-    one.engineClass === engineClass && one.name === name && one.version === version;
+  const removed = { name, version, engineClass };
   const versions = readPlugins(call.state)
     .filter(({ registered }) => registered.engineClass === engineClass && registered.name === name)
     .map(({ registered }) => registered.version);
@@ -187,8 +185,9 @@ function deregister(
     const known = versions.map((one) => one || 'an unversioned entry').join(', ');
     return { reply: { warnings: [`nothing was removed: the catalog has ${known} of "${name}"; specify the version`] } };
   }
+  await requireNoLeases(runtime, removed);
   const warnings = listPluginMounts(runtime)
-    .filter((mount) => !mount.isDisabled && isRemoved({ ...mount.plugin, engineClass: mount.class }))
+    .filter((mount) => !mount.isDisabled && isSamePlugin(removed, { ...mount.plugin, engineClass: mount.class }))
     .map((mount) => `"${getFullPath(mount)}" uses the removed plugin, and cannot start again until it is registered`);
   return {
     facts: [{ type: 'pluginDeregistered', name, version, engineClass }],

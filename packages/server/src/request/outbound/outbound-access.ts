@@ -62,7 +62,7 @@ export class OutboundAccess {
       network,
       fetch: (url, request = {}) => outboundFetch(url, request, signal, network),
       environment: undefined,
-      databasePlugins: () => this.#getPlugins(access),
+      databasePlugins: (selection) => (selection === 'all' ? databasePlugins() : this.#getPlugins(access)),
     };
   }
 
