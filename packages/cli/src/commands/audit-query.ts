@@ -74,10 +74,14 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
       if (files.length > 0) return await searchFiles(files, options, { print, terminal });
       const { api, exitWith } = connect(self);
-      const { matches, failures, firstPage } = await searchCluster(api, options);
+      const { matches, failures, firstPage, hasMore } = await searchCluster(api, options);
       for (const note of describeSearch(firstPage, options, matches.length))
         terminal.printError(`${stripControlCharacters(note)}\n`);
       for (const found of matches) print(found);
+      if (hasMore)
+        terminal.printError(
+          `Showing only the latest ${matches.length}; older requests may match. Raise --limit to see them.\n`,
+        );
       for (const failure of failures) terminal.printError(`WARNING! ${stripControlCharacters(failure)}\n`);
       if (failures.length > 0) exitWith(remoteErrorExitCode);
     });
@@ -149,6 +153,7 @@ async function searchCluster(
   readonly matches: readonly AuditMatch[];
   readonly failures: readonly string[];
   readonly firstPage: JsonObject;
+  readonly hasMore: boolean;
 }> {
   const { path, operation, accessor, role, user, outcome, since, until, node } = options;
   const limit = Number(options.limit);
@@ -189,7 +194,7 @@ async function searchCluster(
         found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, formatValue(value)])));
     after = formatValue(data?.['next'] ?? '');
   } while (after !== '' && found.length < limit);
-  return { matches: found.toReversed(), failures, firstPage };
+  return { matches: found.toReversed(), failures, firstPage, hasMore: after !== '' };
 }
 
 /**

@@ -104,6 +104,16 @@ test('finds audit lines by either spelling, in the cluster and in files', async 
 });
 
 test("leads from an audit result's accessor to the token's holder", async () => {
-  const { accessor } = JSON.parse(await lockstep('audit query --user kim --operation patch --limit 1 -format=json'));
+  const { accessor } = JSON.parse(
+    await lockstep('audit query --user kim --operation patch --limit 1 -format=json').then(
+      (text) => /^\{.*/m.exec(text)?.[0] ?? '',
+    ),
+  );
   expect(await lockstep(`access -ns=shop -format=json ${accessor}`)).toContain(kim.entity_id);
+});
+
+test('says when the limit shortens an audit query', async () => {
+  const query = 'audit query --operation write --path apps/kv/hidden';
+  expect(await lockstep(`${query} --limit 1`)).toContain('Showing only the latest 1');
+  expect(await lockstep(query)).not.toContain('Showing');
 });

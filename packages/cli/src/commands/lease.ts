@@ -91,8 +91,9 @@ function stuck(connect: SessionFactory): Command {
     'lockstep lease stuck',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    const { data = {}, body } = await api.call('read', 'sys/leases', { include_child_namespaces: true });
+    const { data = {}, body, warnings } = await api.call('read', 'sys/leases', { include_child_namespaces: true });
     if (format === 'json') return terminal.print(formatJson(body));
+    for (const warning of warnings) terminal.printError(`WARNING! ${warning}\n`);
     if (data['paused'] === true)
       terminal.printError('WARNING! Revocations are paused after a restore or recovery: see lockstep lease resume.\n');
     const leases = [data['leases']].flat().filter(isJsonObject);

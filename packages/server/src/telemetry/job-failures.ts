@@ -55,10 +55,13 @@ export class JobFailureLog {
   /** Returns the jobs that keep failing, oldest first. */
   list(): readonly FailingJob[] {
     this.#removeOutdated();
-    return [...this.#failures.values()]
+    const all = [...this.#failures.values()]
       .filter(({ attempts }) => attempts >= reportedJobAttemptsMin)
-      .slice(0, failingJobsListedMax)
       .map(({ job, attempts, error }) => ({ job, attempts, error }));
+    const omitted = all.splice(failingJobsListedMax).length;
+    return all.map((one) =>
+      omitted > 0 && one === all.at(-1) ? { ...one, job: `${one.job} (and ${omitted} more jobs)` } : one,
+    );
   }
 
   #removeOutdated(): void {

@@ -43,7 +43,10 @@ function NamespaceList(): JSX.Element {
                 name: key,
                 href: buildLink('namespaces', [key.replace(/\/$/, '')]),
                 notes: [
-                  Object.values(asObject(info['custom_metadata'])).slice(0, 3).map(asString).join(', '),
+                  Object.values(asObject(info['custom_metadata']))
+                    .slice(0, 4)
+                    .map((value, index) => (index < 3 ? asString(value) : '…'))
+                    .join(', '),
                   info['tainted'] === true ? 'being deleted' : info['locked'] === true ? 'locked' : '',
                 ],
               }))}

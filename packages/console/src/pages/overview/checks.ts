@@ -89,7 +89,7 @@ async function checkNodes(request: Requester): Promise<Finding> {
     return isCaughtUp === true ? [] : [`${asString(name)} has not caught up`];
   });
   const summary = `${members.length - details.length} of ${formatCount(members.length, 'node')} healthy`;
-  return { needsAttention: details.length > 0, summary, details };
+  return { needsAttention: details.length > 0, summary, details: [...warnings, ...details] };
 }
 
 interface Authority {
@@ -105,16 +105,18 @@ async function checkAuthorities(request: Requester, nowMs: number): Promise<Find
   const select = (wanted: string): readonly Mount[] => mounts.filter(({ type }) => type === wanted);
   const [pki, spiffe] = [select('pki'), select('spiffe').slice(0, pkiMountsMax)];
   const problems = (await Promise.all(spiffe.map(({ path }) => listSpiffeProblems(request, path)))).flat();
+  const unchecked = select('spiffe').length - spiffe.length;
+  const omitted = unchecked === 0 ? [] : [`${formatCount(unchecked, 'SPIFFE mount')} not checked`];
   const expiry = await checkExpiry(request, pki, nowMs);
   if (problems.length === 0)
     return pki.length === 0 && spiffe.length > 0
-      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts' }
-      : expiry;
+      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts', details: omitted }
+      : { ...expiry, details: [...omitted, ...(expiry.details ?? [])] };
   const summary = `${formatCount(problems.length, 'problem')} in SPIFFE mounts`;
   return {
     needsAttention: true,
     summary: expiry.needsAttention ? `${expiry.summary}; ${summary}` : summary,
-    details: [...(expiry.details ?? []), ...problems],
+    details: [...omitted, ...(expiry.details ?? []), ...problems],
   };
 }
 
@@ -134,7 +136,11 @@ async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: 
   // An expired issuer that is not the default has been replaced.
   const current = lists.flatMap(({ found }) => found).filter(({ leftMs, isDefault }) => leftMs > 0 || isDefault);
   const [first] = current.sort((a, b) => a.leftMs - b.leftMs);
-  if (first === undefined) return { needsAttention: false, summary: 'No CA is set up' };
+  if (first === undefined)
+    return {
+      needsAttention: false,
+      summary: unchecked === 0 ? 'No CA is set up' : `No CA found; ${unchecked} more not checked`,
+    };
   const expiring = current.filter(({ leftMs, isRotating }) => leftMs < caNoticeMs && !isRotating);
   const describe = ({ name, leftMs }: Authority): string =>
     leftMs > 0 ? `${name} expires in ${formatDuration(leftMs)}` : `${name} expired ${formatDuration(leftMs)} ago`;
@@ -173,7 +179,9 @@ async function listAuthorities(
 }
 
 async function checkLeases(request: Requester): Promise<Finding> {
-  const { data } = await request('sys/leases', { query: { type: 'irrevocable', include_child_namespaces: 'true' } });
+  const { data, warnings } = await request('sys/leases', {
+    query: { type: 'irrevocable', include_child_namespaces: 'true' },
+  });
   const details = asObjectArray(data['leases']).map(
     (lease) => `${asString(lease['namespace'])}${asString(lease['lease_id'])}: ${asString(lease['error'])}`,
   );

@@ -1,5 +1,5 @@
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
-import type { Call, Route } from '@lockstep/contract/engine';
+import type { Call, Reply, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, textField, refuseNulls } from '@lockstep/contract/fields';
 import { getMountNamespace } from '@lockstep/contract/ids';
@@ -38,14 +38,11 @@ export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<Lease
       lockExemption: 'revocation',
       needsSudo: true,
       fields: { type, include_child_namespaces: children },
-      handle: async (call, fields) => ({
-        reply: {
-          data: {
-            ...(await list(call, fields.include_child_namespaces)),
-            ...(runtime.areExternalCallsAllowed() ? {} : { paused: true }),
-          },
-        },
-      }),
+      handle: async (call, fields) => {
+        const found = await list(call, fields.include_child_namespaces);
+        const data = { ...found, ...(runtime.areExternalCallsAllowed() ? {} : { paused: true }) };
+        return { reply: { data, ...warnAtLeaseLimit(found.lease_count) } };
+      },
     }),
     route.harmless({
       operation: 'read',
@@ -61,7 +58,12 @@ export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<Lease
           fields.type === 'irrevocable'
             ? (await list(call, fields.include_child_namespaces)).lease_count
             : countLeases(runtime.state(getCallScope(call).mounts.lease));
-        return { reply: { data: { lease_count: count, counts: {} } } };
+        return {
+          reply: {
+            data: { lease_count: count, counts: {} },
+            ...(fields.type === 'irrevocable' && warnAtLeaseLimit(count)),
+          },
+        };
       },
     }),
     tidyRoute,
@@ -106,9 +108,21 @@ function resumeRoute(runtime: LogWriter): Route<LeaseFact> {
         const facts = [{ mount: internalMountId, factVersion, fact }];
         await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
       }
-      return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
+      return {
+        reply: {
+          data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length },
+          ...warnAtLeaseLimit(due.length),
+        },
+      };
     },
   });
+}
+
+/** Returns the warning for a list of leases that has reached its limit. */
+export function warnAtLeaseLimit(count: number): Pick<Reply, 'warnings'> {
+  return count < leasesPerListOrRevokeBatchMax
+    ? {}
+    : { warnings: [`The search stopped at ${count} entries, so there may be more leases.`] };
 }
 
 /** Lists the leases whose revocation has failed. Those of descendants come last, and have a `namespace` path. */

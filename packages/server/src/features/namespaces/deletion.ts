@@ -11,7 +11,7 @@ import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespace
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRecordScope } from '../../request/scope.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
-import { listIrrevocableLeases } from '../leases/maintenance-routes.ts';
+import { listIrrevocableLeases, warnAtLeaseLimit } from '../leases/maintenance-routes.ts';
 
 /** Closes a namespace, which invalidates its tokens at once. Repeating the request changes nothing. */
 export function startDeletion(call: Call, { id, deletion }: Namespace): Decision<NamespaceFact> {
@@ -45,7 +45,10 @@ export async function forceDeletion(
   const ids = await listLeaseIds(leases, { prefix: '', limit: leasesPerListOrRevokeBatchMax });
   return {
     facts: [{ type: 'namespaceDeletionForced', id: record.id }],
-    reply: { data: { status: 'in-progress', abandoned_lease_count: count, abandoned_leases: ids } },
+    reply: {
+      data: { status: 'in-progress', abandoned_lease_count: count, abandoned_leases: ids },
+      ...warnAtLeaseLimit(ids.length),
+    },
   };
 }
 

@@ -91,7 +91,8 @@ function selectOne(context: ReportContext, all: readonly FoundPrincipal[]): Foun
   );
   const choices = new Set(found.map(({ reference }) => reference.namespace.slice(scope.path.length) + reference.path));
   if (choices.size <= 1) return found[0];
-  const listed = [...choices].slice(0, choicesPerErrorMax).join(', ');
+  const listed =
+    [...choices].slice(0, choicesPerErrorMax).join(', ') + (choices.size > choicesPerErrorMax ? ' and more' : '');
   throw new LockstepError('invalid-input', `the name matches ${choices.size} principals; use one of ${listed}`);
 }
 

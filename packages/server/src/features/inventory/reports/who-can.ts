@@ -138,6 +138,8 @@ function explain(
         .filter(({ scope, reported }) => scope.id === source.scope.id && reported.policy.name === source.policy)
         .map((assignment) => formatRule(assignment, source.text, source.rule, templates.includes(source))),
     );
+  if (Math.max(sources.length, rules.length) > rulesPerGrantMax)
+    context.notes.add(`Only the first ${rulesPerGrantMax} rules of each principal are listed.`);
   const conditions = new Set<AccessCondition>(holder.conditions);
   if (templates.length > 0) conditions.add('template');
   if (sources.some(({ rule }) => rule.constraints !== undefined)) conditions.add('constraints');

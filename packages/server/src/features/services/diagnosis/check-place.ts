@@ -74,7 +74,7 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
     const finding = host.state === 'enrolled' ? diagnoseAgent(context, host) : undefined;
     return finding === undefined ? [] : { host, finding };
   });
-  return [...Map.groupBy(problems, ({ finding }) => finding.message).values()]
+  const steps = [...Map.groupBy(problems, ({ finding }) => finding.message).values()]
     .flatMap((same): readonly ServiceCheckStep[] => {
       const affected = same.map(({ host }) => host);
       return same.slice(0, 1).map(({ finding }) => ({
@@ -84,8 +84,10 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
         message: `as of ${formatReportAge(affected, context.call.now)} ago, ${finding.message}`,
       }));
     })
-    .sort((a, b) => Number(b.result === 'failed') - Number(a.result === 'failed'))
-    .slice(0, namedHostsMax);
+    .sort((a, b) => Number(b.result === 'failed') - Number(a.result === 'failed'));
+  if (steps.length <= namedHostsMax) return steps;
+  const rest = warn(`${steps.length - namedHostsMax} more problems are not listed`, 'see lockstep service status');
+  return [...steps.slice(0, namedHostsMax), { kind: 'place', subject: 'other hosts', ...rest }];
 }
 
 function diagnoseAgent(
