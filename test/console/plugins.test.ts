@@ -58,6 +58,8 @@ test("selects another version in the mount's settings", async () => {
   await page.getByText(/^More settings/).click();
   await page.getByLabel('Plugin version').fill('v1.0.0');
   await click('Save');
+  await page.getByText('the plugin decides the effect').waitFor();
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
   await page.getByText('Plugin corp v1.0.0').waitFor();
 });
 

@@ -250,7 +250,8 @@ export type TightenReport = Report & {
 
 /** An API request that is evaluated and not executed. */
 export type ProposedChange = {
-  readonly operation: 'write' | 'delete';
+  /** `replace` is a write whose `fields` are the whole body, so that the route may reset the others. */
+  readonly operation: 'write' | 'replace' | 'delete';
   /** Relative to the request's namespace. */
   readonly namespace?: string;
   readonly path: string;
@@ -272,7 +273,24 @@ export type ImpactedUse = ReportedUse & {
   readonly reason: string;
 };
 
+/** An object that declares a need which the changes would or might break, even if no use is recorded. */
+export type Dependent = {
+  /** The name of a `setting` is the API path of a mount, a webhook or a configuration. */
+  readonly kind: 'service' | 'host-group' | 'setting';
+  readonly namespace: string;
+  readonly name: string;
+  readonly path: string;
+  /** One API path or host group that it loses. */
+  readonly needs: string;
+  readonly is_certain: boolean;
+  /** The index of the responsible change. */
+  readonly change: number;
+  readonly reason: string;
+};
+
 export type ImpactReport = Report & {
+  /** Certain failures first. */
+  readonly dependents: Page<Dependent>;
   /** Certain denials first, and then the latest first. */
   readonly impacted: Page<ImpactedUse>;
   /** The number of distinct callers in all pages of `impacted`. */

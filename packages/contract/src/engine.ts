@@ -521,6 +521,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     exposes: definition.exposes ?? exposes,
     uses: definition.uses,
     issues: definition.issues,
+    changes: definition.changes,
     handle: definition.handle,
   }));
 }

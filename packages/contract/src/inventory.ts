@@ -16,6 +16,19 @@ export interface RouteDeclaration {
   readonly uses?: { readonly [field: string]: ObjectType } | undefined;
   /** The credential that the route issues or gives access to, if a client can become another caller with it. */
   readonly issues?: 'token' | 'secret-id' | 'certificate' | 'svid' | undefined;
+  /**
+   * What a write or deletion changes, for impact checks. `nothing` denies no request. The handler of `permissions` must use only
+   * the state, because the check runs it. Omit this on the routes of secrets, roles and keys, which `uses` describes.
+   */
+  readonly changes?:
+    | 'nothing'
+    | 'permissions'
+    | 'service'
+    | 'namespace'
+    | 'mount'
+    | 'mount-settings'
+    | 'mount-path'
+    | undefined;
 }
 
 export interface ObjectType {
@@ -75,6 +88,8 @@ export interface EngineInventory {
   readonly findRoleAlias?: (state: ReadableState, role: string) => string | undefined;
   /** Reports whether a role still has the credential with a `LoginGrant.credentialAccessor`. */
   readonly hasAccessor?: (state: ReadableState, role: string, accessor: string) => boolean;
+  /** Lists the settings that name a mount by its path, and so do not follow it. */
+  readonly listMountReferences?: (state: ReadableState) => readonly MountReference[];
   /** Reports whether the mount needs a database plugin to revoke a lease. */
   readonly hasPluginLeases?: (
     state: ReadableState,
@@ -82,6 +97,13 @@ export interface EngineInventory {
   ) => Promise<boolean>;
   /** Set by an engine that stores key-value secrets. */
   readonly secrets?: SecretCatalog;
+}
+
+export interface MountReference {
+  /** The path, relative to the mount, of what fails without the target. The default is the whole mount. */
+  readonly source?: string;
+  /** The path of a mount in the same namespace, or a URL that may lead to one. Empty if the setting is unused. */
+  readonly target: string;
 }
 
 export interface ManagedLogin {

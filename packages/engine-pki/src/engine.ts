@@ -85,6 +85,7 @@ import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/e
 import { vaultFields } from './vault-fields.ts';
 import { certificateStore } from './certificates/credential-store.ts';
 import { issuesWithRole } from './inventory.ts';
+import { listMountReferences } from './settings/mount-references.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -242,6 +243,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'private keys', issuers: 'issuers', certs: 'certificates', eab: 'ACME account keys' },
   facts: pkiFacts,
+  inventory: { listMountReferences },
   standby: {
     // biome-ignore format: a list of globs
     ordinaryWrites: ['*issue/:role', '*issue-many/*', '*sign/:role', '*sign-*', '*acme/new-eab', 'trust-bundle/report', 'tidy*'],

@@ -41,7 +41,7 @@ import {
   reportBundle,
   withBundleEvent,
 } from './trust-bundle.ts';
-import { changesSigningIssuers, requireIssuers } from './records.ts';
+import { changesSigningIssuers, findConfig, requireIssuers } from './records.ts';
 import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';
 
 const route = createRouteFactory<SpiffeFact>();
@@ -97,6 +97,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   irreplaceableLists: { issuers: 'private keys' },
   plainAuditFields: ['spiffe_id', 'serial_number', 'jti'],
   findTrustBundle,
+  inventory: { listMountReferences: (state) => [{ target: findConfig(state)?.parent ?? '' }] },
   gauges: [rotationGauge],
   facts: spiffeFacts,
   standby: {

@@ -140,6 +140,7 @@ function createClassRoutes(
     route.reviewed({
       operation: 'write',
       path: `${routePath}/:path*`,
+      changes: 'mount',
       summary: `Mount an ${label}`,
       needsSudo,
       fields: enableFields,
@@ -149,6 +150,7 @@ function createClassRoutes(
     route.reviewed({
       operation: 'delete',
       path: `${routePath}/:path*`,
+      changes: 'mount',
       summary: `Unmount an ${label}, revoke its credentials and delete its data`,
       needsSudo,
       onRepeat: 'supersede',
@@ -203,6 +205,7 @@ function createSettingsRoutes(
     route.reviewed({
       operation: 'write',
       path: `${prefix}/:path*/tune`,
+      changes: 'mount-settings',
       summary: `Update an ${label}'s settings`,
       needsSudo,
       fields: tuneFields,

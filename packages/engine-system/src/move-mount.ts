@@ -47,7 +47,7 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
     reply: {
       data: { migration_id: migration },
       warnings: [
-        `The mount is at its new path. Leases issued under the old path are being revoked: see sys/remount/status/${migration}`,
+        `The mount is at its new path. Policies are unchanged, including their deny rules. Leases issued under the old path are being revoked: see sys/remount/status/${migration}`,
       ],
     },
   };
@@ -67,6 +67,7 @@ export const remountRoutes: readonly Route<SystemFact>[] = [
   route.reviewed({
     operation: 'write',
     path: 'remount',
+    changes: 'mount-path',
     summary: 'Move a mount and its data to another path',
     needsSudo: true,
     fields: {

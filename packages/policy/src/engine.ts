@@ -81,6 +81,7 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
     route.reviewed({
       operation: 'write',
       path,
+      changes: 'permissions',
       summary: 'Create or replace a policy',
       fields: { name, policy: policyText, rules: legacyRulesField, ...optionFields, ...unsupportedFields },
       handle: (call, fields) => {
@@ -96,7 +97,14 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
         return { ...decision, reply: { warnings } };
       },
     }),
-    route.reviewed({ operation: 'delete', path, summary: 'Delete a policy', fields: { name }, handle: deletePolicy }),
+    route.reviewed({
+      operation: 'delete',
+      path,
+      changes: 'permissions',
+      summary: 'Delete a policy',
+      fields: { name },
+      handle: deletePolicy,
+    }),
     route.harmless({
       operation: 'list',
       path,

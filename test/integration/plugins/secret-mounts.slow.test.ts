@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixture';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -295,10 +295,10 @@ it('revokes the leases of a withdrawn database plugin, and keeps its catalog ent
   const system = new FakeExternalSystem();
   const connection = { plugin_name: 'ledger', address: await system.start(), allowed_roles: '*' };
   onTestFinished(() => system.stop());
-  const script = `#!/bin/sh\nexec "${process.execPath}" "${getExternalSystemPlugin().path}"\n`;
-  writeFileSync(join(directory.path, 'ledger'), script, { mode: 0o755 });
+  const script = readFileSync(getExternalSystemPlugin().path);
+  writeFileSync(join(directory.path, 'ledger.ts'), script, { mode: 0o644 });
   const [access, entry] = ['sys/config/namespace-access/bank', 'sys/plugins/catalog/database/ledger'];
-  await node.data('POST', entry, { command: 'ledger', sha256: hash('sha256', script) });
+  await node.data('POST', entry, { command: 'ledger.ts', sha256: hash('sha256', script) });
   await node.data('POST', 'sys/namespaces/bank', {});
   await node.data('POST', access, { plugins: ['ledger'] });
   await node.data('POST', 'bank/sys/mounts/db', { type: 'database' });

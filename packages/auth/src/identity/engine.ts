@@ -84,9 +84,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     rejectVaultFields('oidc/client/*', 'client_credentials', 'use an identity token for a service', false),
   ],
   routes: [
-    ...entityRoutes,
-    ...aliasRoutes,
-    ...groupRoutes,
+    ...[...entityRoutes, ...aliasRoutes, ...groupRoutes].map((one) => ({ ...one, changes: 'permissions' as const })),
     ...signingKeyRoutes,
     ...roleRoutes,
     ...tokenRoutes,

@@ -175,7 +175,7 @@ function validateJwksPairs({ jwksPairs, jwksCa, boundIssuer }: JwtConfig): void 
 
 const decodeConfig = memoizeParser((bytes) => jwtConfigCodec.decode(bytes));
 
-export function findConfig(call: Call): JwtConfig | undefined {
+export function findConfig(call: Pick<Call, 'state'>): JwtConfig | undefined {
   const value = call.state.get(configStorageKey);
   return value === undefined ? undefined : decodeConfig(value);
 }

@@ -11,7 +11,7 @@ import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyJwtFact } from './apply.ts';
 import { buildOidcAuthUrl } from './auth-url.ts';
 import { handleCallback, handlePostedCallback } from './callback.ts';
-import { configFields, readConfig, writeConfig, readDefaultRole } from './config.ts';
+import { configFields, findConfig, readConfig, writeConfig, readDefaultRole } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { fetchProviderMetadata } from './issuer.ts';
@@ -82,6 +82,10 @@ const common = {
   irreplaceableLists: {},
   facts: jwtFacts,
   inventory: {
+    listMountReferences: (state: ReadableState) => {
+      const { jwksUrl = '', discoveryUrl = '', jwksPairs = [] } = findConfig({ state }) ?? {};
+      return [jwksUrl, discoveryUrl, ...jwksPairs.map(({ url }) => url)].map((target) => ({ target }));
+    },
     explainOtherAliases: (state: ReadableState) => jwtRoles.explainDifference(state, 'userClaim', 'user_claim'),
   },
   vaultFields,

@@ -6,7 +6,7 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { applySpiffeAuthFact } from './apply.ts';
-import { configFields, readConfig, refreshBundle, writeConfig } from './config.ts';
+import { configFields, findConfig, readConfig, refreshBundle, writeConfig } from './config.ts';
 import { type SpiffeauthFact, spiffeauthFacts } from './facts.generated.ts';
 import { logIn, loginFields, renewLogin } from './log-in.ts';
 import { formatRole, roleFields, spiffeRoles, writeRole } from './roles.ts';
@@ -31,7 +31,11 @@ export const spiffeAuth: Engine = defineEngine<SpiffeauthFact>({
   description: 'Login with a SPIFFE SVID',
   irreplaceableLists: {},
   facts: spiffeauthFacts,
-  inventory: { explainOtherAliases: () => undefined },
+  inventory: {
+    listMountReferences: (state) =>
+      [findConfig(state)?.mount, findConfig(state)?.source?.endpointUrl].map((target = '') => ({ target })),
+    explainOtherAliases: () => undefined,
+  },
   vaultFields: [aliasMetadataRule],
   routes,
   apply: applySpiffeAuthFact,

@@ -1,3 +1,4 @@
+import { isJsonObject, type Json } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { normalizeApiPath } from '../api.ts';
 import type { CommandSession } from '../command.ts';
@@ -8,11 +9,14 @@ import { createDerivationFinder } from '../services/derivation.ts';
 import { type Change, listImpactConfirmations, formatImpact, type Impact, readImpact } from './impact.ts';
 import { tableRowsDefault } from './read-report.ts';
 import { resolveLimit } from './report-command.ts';
+import { looksLikeCredential } from '../declarative/sensitive.ts';
 
 export interface ImpactOptions {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly since?: string;
+  /** True to print nothing in a script unless the check finds something. */
+  readonly isRoutine?: boolean;
 }
 
 /**
@@ -35,13 +39,46 @@ export async function approveChange(session: CommandSession, change: Change, opt
   if (mode === 'off') return true;
   if (mode !== 'confirm' && mode !== 'warn') throw createLocalError('LOCKSTEP_IMPACT must be confirm, warn or off');
   const impact = await readImpact(api, changes, tableRowsDefault);
-  const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && classifyImpact(impact) === 'none');
+  const quietResults = options.isRoutine === true ? ['none', 'unknown'] : ['none'];
+  const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && quietResults.includes(classifyImpact(impact)));
   if (!isQuiet) terminal.printError(formatImpact(impact, changes));
-  const undone = impact.kind === 'unsupported' ? [] : await warnIfDerived(session, change);
+  // A refused token may have a use limit, and the lookup would spend a use.
+  const skipsLookup = impact.kind === 'unsupported' || (impact.kind === 'refused' && options.isRoutine === true);
+  const undone = skipsLookup ? [] : await warnIfDerived(session, change);
   if (mode === 'confirm' && options.yes !== true)
     for (const action of [...undone, ...listImpactConfirmations(impact)]) await requireConfirmation(terminal, action);
   return true;
 }
+
+/** Like {@link approveChange}, for a write of any path. It sends no request for an ordinary write, and omits secret values. */
+export async function approveWrite(session: CommandSession, change: Change, options: ImpactOptions): Promise<boolean> {
+  const isRequested = options.dryRun === true || options.since !== undefined;
+  if (!isRequested && !isSettingsPath(normalizeApiPath(change.path))) return true;
+  const fields = Object.entries(change.fields ?? {}).map(([name, value]) => [
+    name,
+    looksLikeCredential(name, '') ? omitValues(value) : value,
+  ]);
+  return await approveChange(
+    session,
+    { ...change, fields: Object.fromEntries(fields) },
+    { ...options, isRoutine: true },
+  );
+}
+
+function omitValues(value: Json | undefined): Json {
+  return isJsonObject(value) ? Object.fromEntries(Object.keys(value).map((name) => [name, null])) : null;
+}
+
+/** Reports whether a write of a path may deny others. Asking the server would add a request to each login and issuance. */
+export function isSettingsPath(path: string): boolean {
+  return settingsPath.test(path) || (objectPath.test(path) && !consumerPath.test(path));
+}
+
+const settingsPath =
+  /(?:^|\/)(?:sys\/(?:policy|policies\/acl|mounts|auth|remount|services)|identity\/(?:entity|group|(?:entity-|group-)?alias))(?:\/|$)/;
+const objectPath = /\/(?:config|(?:static-)?roles?|users|groups|certs|map|keys|delete|destroy)(?:\/|$)/;
+const consumerPath =
+  /(?:^|\/)(?:sys|data|acme|login|issue|sign)\/|\/(?:(?:custom-)?secret-id|mintjwt|mintx509|lookup|csr)$/;
 
 /** Warns if a service or host group derives the object. Returns the actions that the user must confirm. */
 async function warnIfDerived({ api, terminal }: CommandSession, change: Change): Promise<readonly string[]> {
@@ -66,7 +103,7 @@ export function addImpactOptions(cmd: Command): Command {
 function classifyImpact(impact: Impact): CheckResult {
   if (impact.kind !== 'checked') return 'unknown';
   const { report } = impact;
-  if (report.caller_count > 0) return 'found';
+  if (report.caller_count + report.dependents.total > 0) return 'found';
   return report.evidence.is_complete && !report.is_restricted && report.unevaluated.length === 0 ? 'none' : 'unknown';
 }
 

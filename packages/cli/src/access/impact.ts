@@ -64,8 +64,10 @@ export function summarizeFailure({ message }: CliError): string {
 /** Returns the actions that the user must confirm, if any. */
 export function listImpactConfirmations(impact: Impact | undefined): readonly string[] {
   if (impact?.kind === 'failed') return ['continue without an impact check'];
-  const count = impact?.kind === 'checked' ? impact.report.caller_count : 0;
-  return count === 0 ? [] : [`deny ${formatCount(count, 'caller')}`];
+  if (impact?.kind !== 'checked') return [];
+  const { caller_count: count, dependents } = impact.report;
+  if (count > 0) return [`deny ${formatCount(count, 'caller')}`];
+  return dependents.total === 0 ? [] : [`break ${formatCount(dependents.total, 'dependent')}`];
 }
 
 /** Formats the callers that would be denied, and all that limits this answer. */
@@ -77,7 +79,7 @@ export function formatImpact(impact: Impact, changes: readonly Pick<Change, 'nam
     const more = others.length === 0 ? '' : ` and ${formatCount(others.length, 'other change')}`;
     return `Impact: not checked for ${getPath(first?.change ?? 0)}${more}: ${reason}`;
   });
-  if (report.caller_count === 0) {
+  if (report.caller_count + report.dependents.total === 0) {
     if (report.unevaluated.length >= changes.length) return formatLines(unknown);
     const uses = report.is_restricted ? 'recorded use that you may see' : 'recorded use';
     const scope = unknown.length === 0 ? '' : ' by the other changes';
@@ -85,9 +87,19 @@ export function formatImpact(impact: Impact, changes: readonly Pick<Change, 'nam
     return formatLines([...unknown, answer, ...report.notes.map((note) => `Note: ${note}`)]);
   }
   const isCertain = report.impacted.items.every(({ outcome }) => outcome !== 'may-be-denied');
+  const answer =
+    report.caller_count === 0
+      ? `${formatCount(report.dependents.total, 'dependent')} could fail`
+      : `${formatCount(report.caller_count, 'caller')} ${isCertain ? 'would' : 'could'} be denied`;
   return [
-    formatLines([`Impact: ${formatCount(report.caller_count, 'caller')} ${isCertain ? 'would' : 'could'} be denied.`]),
-    formatLines(unknown),
+    formatLines([`Impact: ${answer}.`, ...unknown]),
+    formatSection('Affected dependents', report.dependents, {
+      Kind: ({ kind }) => kind.replace('-', ' '),
+      Name: ({ namespace, name }) => namespace + name,
+      Needs: ({ needs }) => needs,
+      Outcome: (one) => `${one.is_certain ? 'fails' : 'may fail'}: ${one.reason}`,
+      Change: ({ change }) => (changes.length === 1 ? '' : getPath(change)),
+    }),
     formatSection('Affected uses', report.impacted, {
       ...callerColumns,
       Access: (use) => `${formatCapability(use)} ${formatUsedPath(use)}`,

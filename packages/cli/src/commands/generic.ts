@@ -1,11 +1,15 @@
 import type { Command } from 'commander';
-import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
+import { addImpactOptions, approveChange, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatJson, formatValue, printResponse, printKeys, replaceControlCharacters } from '../output.ts';
 
 interface FieldOption {
   readonly field?: string;
+}
+
+interface WriteOptions extends FieldOption, ImpactOptions {
+  readonly force?: boolean;
 }
 
 /** Builds `read`, `write`, `patch`, `list`, `scan`, `delete` and `path-help`, which work on any API path. */
@@ -31,16 +35,23 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
     .argument('[key=value...]', 'fields; key=@file, key=- (stdin), @file.json')
     .option('-f, --force', 'write without any fields')
     .option('--field <name>', 'print only this field')
-    .action(
-      async (path: string, args: string[], options: FieldOption & { readonly force?: boolean }, self: Command) => {
-        const { api, format, terminal } = connect(self);
-        if (args.length === 0 && options.force !== true)
-          self.error('error: give key=value fields, or --force for none');
-        const response = await api.call('write', path, await parseKeyValues(args, terminal.readStdin));
-        printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
-      },
-    );
-  return [read, write, patch(connect), ...listCommands(connect), remove(connect), pathHelp(connect)];
+    .action(async (path: string, args: string[], options: WriteOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      if (args.length === 0 && options.force !== true) self.error('error: give key=value fields, or --force for none');
+      const fields = await parseKeyValues(args, terminal.readStdin);
+      if (!(await approveWrite(session, { operation: 'replace', path, fields }, options))) return;
+      const response = await api.call('write', path, fields);
+      printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
+    });
+  return [
+    read,
+    addImpactOptions(write),
+    addImpactOptions(patch(connect)),
+    ...listCommands(connect),
+    remove(connect),
+    pathHelp(connect),
+  ];
 }
 
 function remove(connect: SessionFactory): Command {
@@ -84,9 +95,12 @@ function patch(connect: SessionFactory): Command {
     .argument('<path>')
     .argument('<key=value...>', 'fields; key=@file, key=- (stdin), @file.json')
     .option('--field <name>', 'print only this field')
-    .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response = await api.call('patch', path, await parseKeyValues(args, terminal.readStdin));
+    .action(async (path: string, args: string[], options: WriteOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
+      const fields = await parseKeyValues(args, terminal.readStdin);
+      if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
+      const response = await api.call('patch', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
     });
 }

@@ -162,7 +162,7 @@ function remove(connect: SessionFactory): Command {
       const session = connect(self);
       const done = `Success! Data deleted (if it existed) at: ${path}`;
       const { versions } = options;
-      const change: Change =
+      const change: Change & { readonly operation: 'write' | 'delete' } =
         versions === undefined
           ? { operation: 'delete', path: (await resolveKvLocation(session, path, options)).path('data') }
           : { operation: 'write', path: await resolveKvV2Path(session, 'delete', path, options), fields: { versions } };

@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
-import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
+import { addImpactOptions, approveChange, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption, parseKeyValueOptions } from '../option-values.ts';
@@ -60,8 +60,8 @@ function mountsCommand(connect: SessionFactory, category: MountCategory, summary
   const examples = category.examples.enable.map((item) => `lockstep ${category.command} enable ${item}`);
   return command(category.command, summary, examples)
     .addCommand(enable(connect, category))
-    .addCommand(tune(connect, category))
-    .addCommand(moveCommand(connect, category))
+    .addCommand(addImpactOptions(tune(connect, category)))
+    .addCommand(addImpactOptions(moveCommand(connect, category)))
     .addCommand(disable(connect, category))
     .addCommand(list(connect, category));
 }
@@ -111,14 +111,18 @@ function tune(connect: SessionFactory, category: MountCategory): Command {
     .addOption(maxLease())
     .addOption(nonHmacKeys('request'))
     .addOption(nonHmacKeys('response'))
-    .action(async (path: string, options: EnableOptions, self: Command) => {
-      const { api, format, terminal } = connect(self);
+    .action(async (path: string, options: EnableOptions & ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
       const at = path.replace(/\/+$/, '');
-      const response = await api.call('write', `${category.api}/${at}/tune`, {
+      const entry = `${category.api}/${at}/tune`;
+      const fields = {
         ...buildMountConfig(options),
         ...(options.description === undefined ? {} : { description: options.description }),
         ...buildMountOptions(options, options.version),
-      });
+      };
+      if (!(await approveWrite(session, { operation: 'write', path: entry, fields }, options))) return;
+      const response = await api.call('write', entry, fields);
       printResponse(terminal, response, { format, done: `Success! Tuned the ${category.label} at: ${at}/` });
     });
 }
@@ -235,11 +239,15 @@ function moveCommand(connect: SessionFactory, category: MountCategory): Command 
   return command('move', 'move a mount to another path, and revoke the leases from the old path', [example])
     .argument('<from>')
     .argument('<to>')
-    .action(async (from: string, to: string, _options: object, self: Command) => {
-      const { api, format, terminal } = connect(self);
+    .action(async (from: string, to: string, options: ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const { api, format, terminal } = session;
       const at = (path: string): string => `${category.command === 'auth' ? 'auth/' : ''}${path.replace(/\/+$/, '')}`;
-      const response = await api.call('write', 'sys/remount', { from: at(from), to: at(to) });
-      if (format === 'json') printResponse(terminal, response, { format, done: '' });
-      else terminal.print(`Success! Moved the ${category.label} ${from} to: ${to}\n`);
+      const fields = { from: at(from), to: at(to) };
+      if (!(await approveChange(session, { operation: 'write', path: 'sys/remount', fields }, options))) return;
+      const response = await api.call('write', 'sys/remount', fields);
+      if (format === 'json') return printResponse(terminal, response, { format, done: '' });
+      for (const warning of response.warnings) terminal.printError(`WARNING! ${warning}\n`);
+      terminal.print(`Success! Moved the ${category.label} ${from} to: ${to}\n`);
     });
 }

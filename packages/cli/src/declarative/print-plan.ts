@@ -68,13 +68,14 @@ function toRow({ sensitiveFields, impact, contained }: ReviewedPlan, step: PlanS
 
 function toStepImpact(impact: Impact, index: number): JsonObject {
   if (impact.kind !== 'checked') return { is_checked: false, reason: impact.reason };
-  const { impacted, unevaluated, caller_count: _, ...report } = impact.report;
+  const { impacted, dependents, unevaluated, caller_count: _, ...report } = impact.report;
   const reason = unevaluated.find(({ change }) => change === index)?.reason;
   return {
     is_checked: reason === undefined,
     reason,
     uses: impacted.items.flatMap(({ change, ...use }) => (change === index ? [use] : [])),
-    is_truncated: impacted.items.length < impacted.total,
+    dependents: dependents.items.flatMap(({ change, ...one }) => (change === index ? [one] : [])),
+    is_truncated: [impacted, dependents].some(({ items, total }) => items.length < total),
     ...report,
   };
 }

@@ -292,3 +292,27 @@ test('status and doctor show a suspended service', async () => {
   expect.soft(status.out).toContain('is suspended');
   expect(doctor.out).toMatch(/service shop-orders.* is suspended/);
 });
+
+test('write, patch, tune and move name a service that has not run yet, and do not stop a script', async () => {
+  const admin = await root.createTenant('changes');
+  await createShop(admin);
+  const run = (line: string, session = admin) => lockstep(`${line} -ns=changes`, session);
+  const edit = 'write auth/jwt/role/service-shop-orders role_type=jwt token_policies=none';
+  const role = 'pki/roles/service-shop-orders';
+  const named = expect.stringMatching(/service +changes\/shop-orders/);
+  for (const line of [
+    edit,
+    `write ${role} ttl=1h`,
+    `patch ${role} key_type=rsa`,
+    'secrets tune -max-lease-ttl=1m pki',
+    'secrets move secret other',
+  ])
+    expect(await run(`${line} -dry-run`), line).toMatchObject({ code: 2, out: named });
+  expect(await run(edit)).toMatchObject({ code: 0, err: named });
+  await admin.write('sys/policies/acl/roles', { policy: rule('auth/jwt/role/*', 'update') });
+  for (const uses of [0, 1])
+    expect(await run(edit, await admin.createToken({ policies: ['roles'], num_uses: uses }))).toMatchObject({
+      code: 0,
+      err: '',
+    });
+});

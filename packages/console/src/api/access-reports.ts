@@ -7,6 +7,7 @@ import type {
   PathRequest,
   PrincipalReport,
   PrincipalRequest,
+  ProposedChange,
   TightenReport,
   TightenRequest,
   UnusedReport,
@@ -14,7 +15,7 @@ import type {
 } from '@lockstep/contract/access-reports';
 import { asString } from './fields.ts';
 import type { Permissions } from './permissions.ts';
-import type { Requester } from './request.ts';
+import { hasStatus, type Requester } from './request.ts';
 
 /** The routes under `sys/access`. */
 export interface ReportRoutes {
@@ -50,4 +51,12 @@ export async function readReport<Name extends ReportName>(
 export function canReadReport({ can }: Permissions, name: ReportName): boolean {
   if (name === 'tighten') return can('sys/access/tighten', 'sudo');
   return can(`sys/access/${name}`, postedReports.includes(name) ? 'update' : 'read');
+}
+
+/** Reports whether a change needs a confirmation, because its impact check finds something or fails. */
+export function mayDeny(request: Requester, change: ProposedChange): Promise<boolean> {
+  return readReport(request, 'impact', { changes: [change], limit: 1 }).then(
+    ({ impacted, dependents, unevaluated }) => impacted.total + dependents.total + unevaluated.length > 0,
+    (error: unknown) => !hasStatus(error, 403),
+  );
 }

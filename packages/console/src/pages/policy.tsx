@@ -6,8 +6,8 @@ import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { navigate, buildLink } from '../router.ts';
-import { canReadReport, readReport } from '../api/access-reports.ts';
-import { encodePath, hasStatus } from '../api/request.ts';
+import { canReadReport, mayDeny } from '../api/access-reports.ts';
+import { encodePath } from '../api/request.ts';
 import { ConfirmButton, ConfirmDialog } from '../components/confirm-button.tsx';
 import { Breadcrumbs } from '../components/navigation.tsx';
 import { QueryResult } from '../components/query-result.tsx';
@@ -84,12 +84,6 @@ function PolicyForm({ name, initial }: { readonly name: string; readonly initial
     await request(encodePath(path), { method: 'POST', body: fields });
     navigate(buildLink('access'));
   };
-  // A new policy denies callers only if its name is already in use, so it rarely needs a confirmation.
-  const mayDeny = (change: ProposedChange): Promise<boolean> =>
-    readReport(request, 'impact', { changes: [change], limit: 1 }).then(
-      ({ impacted, unevaluated }) => impacted.total + unevaluated.length > 0,
-      (error: unknown) => !hasStatus(error, 403),
-    );
   return (
     <>
       <ActionForm
@@ -104,7 +98,9 @@ function PolicyForm({ name, initial }: { readonly name: string; readonly initial
               allow_slashes_in_identity_templates: initial['allow_slashes_in_identity_templates'],
             },
           };
-          if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(change)))) setPending(change);
+          // A new policy denies callers only if its name is already in use, so it rarely needs a confirmation.
+          if (canReadReport(permissions, 'impact') && (name !== '' || (await mayDeny(request, change))))
+            setPending(change);
           else await save(change);
         }}
       >

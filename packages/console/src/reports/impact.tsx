@@ -1,4 +1,4 @@
-import type { ImpactedUse, ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
+import type { Dependent, ImpactedUse, ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
 import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { canReadReport } from '../api/access-reports.ts';
@@ -41,6 +41,13 @@ const columns: Columns<ImpactedUse> = {
   ),
 };
 
+const dependentColumns: Columns<Dependent> = {
+  Name: ({ namespace, name }) => namespace + name,
+  Kind: ({ kind }) => kind.replace('-', ' '),
+  Needs: ({ needs }) => needs,
+  Effect: ({ is_certain: isCertain, reason }) => `${isCertain ? 'Fails' : 'May fail'}: ${reason}`,
+};
+
 function Impact(props: ImpactCheckProps): JSX.Element {
   const query = useReport('impact', { changes: [props.change] });
   useLayoutEffect(() => {
@@ -60,16 +67,27 @@ function Impact(props: ImpactCheckProps): JSX.Element {
     <>
       {unevaluated === undefined ? <Verdict {...report} /> : <FailedCheck reason={unevaluated.reason} />}
       <PagedTable title="Affected uses" source={select(({ impacted }) => impacted)} columns={columns} />
+      <PagedTable
+        title="Affected dependents"
+        source={select(({ dependents }) => dependents)}
+        columns={dependentColumns}
+      />
       <EvidenceNote {...report} />
     </>
   );
 }
 
-function Verdict({ caller_count: callerCount, is_restricted: isRestricted, evidence }: ImpactReport): JSX.Element {
-  if (callerCount > 0)
+function Verdict({
+  caller_count: callerCount,
+  dependents,
+  is_restricted: isRestricted,
+  evidence,
+}: ImpactReport): JSX.Element {
+  if (callerCount + dependents.total > 0)
     return (
       <p class="verdict no" role="status">
-        This change affects {formatCount(callerCount, 'caller')}.
+        This change affects{' '}
+        {callerCount > 0 ? formatCount(callerCount, 'caller') : formatCount(dependents.total, 'dependent')}.
       </p>
     );
   return (

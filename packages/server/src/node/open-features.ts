@@ -21,6 +21,7 @@ import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 
 import * as registered from './register-features.ts';
+import { withMountDependents } from '../features/inventory/mount-dependents.ts';
 
 export const features: readonly AnyFeature[] = Object.values(registered);
 
@@ -115,7 +116,7 @@ export class NodeFeatures {
       { mount: 'identity', engine: mfaValidationEngine, isNamespaced: true },
       { engine: toolsEngine, isNamespaced: true },
       { mount: 'policy', engine: policyEngine, isNamespaced: true },
-      { mount: 'system', engine: system },
+      { mount: 'system', engine: withMountDependents(runtime, system) },
     ];
   }
 }

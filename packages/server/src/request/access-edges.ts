@@ -30,6 +30,10 @@ export interface AccessEdge {
   readonly condition?: string | undefined;
   /** For `depends-on`, the capability that the policies of `from` must grant on the path. */
   readonly capability?: Capability | undefined;
+  /** For `depends-on`, true if `from` still finds the path after its mount has moved. */
+  readonly followsMount?: boolean;
+  /** For `depends-on`, the fields that the secret must have. */
+  readonly fields?: readonly string[];
 }
 
 export type Edges = Iterable<AccessEdge> | AsyncIterable<AccessEdge>;
@@ -56,3 +60,8 @@ export interface EdgeContext {
 
 /** Returns a string that identifies a node in all namespaces. */
 export const getNodeKey = ({ kind, scope, name }: AccessNode): string => `${kind} ${scope.id} ${name}`;
+
+/** Returns the edge of an object whose settings name another API path of its namespace. */
+export function buildPathDependency(scope: Scope, from: string, to: string): AccessEdge {
+  return { kind: 'depends-on', from: { kind: 'path', scope, name: from }, to: { kind: 'path', scope, name: to } };
+}

@@ -44,6 +44,14 @@ export function findTarget(
   return mount === undefined || found?.kind !== 'found' ? undefined : { mount, ...found.match };
 }
 
+/** Returns a route that passes its decision through `complete`. Both receive the client's own call. */
+export function extendRoute(
+  route: EngineRoute,
+  complete: (call: Call, decision: EncodedDecision) => Promise<EncodedDecision>,
+): EngineRoute {
+  return { ...route, handle: async (call, fields) => await complete(call, await route.handle(call, fields)) };
+}
+
 /** Sends a request through the pipeline with the client's token. It has its own ACL check, audit lines and transaction. */
 export function sendAsClient(
   runtime: Runtime,

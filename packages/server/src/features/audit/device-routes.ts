@@ -85,6 +85,7 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
   return route.reviewed({
     operation: 'write',
     path: 'audit/:path*',
+    changes: 'nothing',
     summary: 'Enable an audit device on every node whose configuration allows it',
     needsSudo: true,
     fields: {

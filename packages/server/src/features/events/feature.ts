@@ -3,6 +3,7 @@ import { Subscriptions } from './subscriptions.ts';
 import { createWebhookRoutes } from './webhooks/routes.ts';
 import { createWebhookTask } from './webhooks/webhook-sender.ts';
 import { subscribeRoute } from './subscribe-route.ts';
+import { webhookEdges } from './webhooks/edges.ts';
 
 export const eventsFeature: Feature<{ readonly source: string; readonly subscriptions: Subscriptions }> = {
   records: [{ mount: 'event', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
@@ -11,6 +12,7 @@ export const eventsFeature: Feature<{ readonly source: string; readonly subscrip
     return { source, subscriptions: new Subscriptions({ ...node, notifier: node.pendingWrites.events, source }) };
   },
   routes: ({ runtime }) => [{ mount: 'event', engine: createWebhookRoutes(runtime) }],
+  edges: [webhookEdges],
   nodeRoutes: [subscribeRoute],
   leaderTasks: ({ runtime, source }) => [createWebhookTask(runtime, source)],
 };

@@ -87,6 +87,7 @@ function writeRoutes(runtime: StateReader): readonly Route<NamespaceFact>[] {
     route.reviewed({
       operation: 'write',
       path,
+      changes: 'namespace',
       summary: 'Create a namespace, or replace its custom metadata',
       fields: {
         name,
@@ -139,6 +140,7 @@ function childRoutes(runtime: TokenVerifier): readonly Route<NamespaceFact>[] {
     route.reviewed({
       operation: 'delete',
       path,
+      changes: 'namespace',
       summary: 'Start deleting a namespace, which revokes its tokens and leases',
       fields: {
         name,

@@ -105,6 +105,7 @@ function writeRoutes(runtime: StateReader, plugins: PluginCatalog): readonly Rou
     route.reviewed({
       operation: 'write',
       path: 'plugins/catalog/:type/:name',
+      changes: 'nothing',
       summary: 'Register a plugin from the plugin directory',
       needsSudo: true,
       fields: registration,

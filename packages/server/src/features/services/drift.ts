@@ -17,11 +17,12 @@ import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned, findStoredEdits } from './derived-objects.ts';
-import { createMountFinder, loadEnvironment } from './environment.ts';
+import { loadEnvironment } from './environment.ts';
 import { findHostGroup, listHostedServices, tryExpandHostGroup } from './host-groups.ts';
 import { NestedRequests } from '../../request/nested-requests.ts';
 import { listOwnerViolations } from './ownership.ts';
 import type { StoredService } from './read-services.ts';
+import { createMountFinder } from '../../request/mount-finder.ts';
 
 export interface Drift {
   /**

@@ -12,9 +12,11 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { listDerivedPaths } from './derived-objects.ts';
-import { createMountFinder } from './environment.ts';
 import { readService, type StoredService } from './read-services.ts';
 import { findServiceAlias } from './service-entity.ts';
+import { appRoleMount, getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import { getLoginMount } from '@lockstep/service/places';
+import { createMountFinder } from '../../request/mount-finder.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -41,11 +43,33 @@ export const serviceDependencyEdges: EdgeSupplier = {
   async *list(context, scope) {
     const reader = untrack(context);
     for (const { node, derived, service } of await context.readOnce(readDefinitions, scope)) {
-      for (const path of listDerivedPaths(reader, scope, derived)) yield buildDependency(node, path);
+      for (const path of listDerivedPaths(reader, scope, derived))
+        yield { ...buildDependency(node, path), followsMount: true };
+      yield* service === undefined ? listHostEdges(node) : iterateLoginEdges(node, service);
       if (service !== undefined) yield* iterateNeedEdges(reader, node, service);
     }
   },
 };
+
+/** The agent of a host sends these requests to fixed paths. */
+function listHostEdges(group: AccessNode): readonly AccessEdge[] {
+  return [
+    buildDependency(group, `${appRoleMount}login`),
+    ...(['read', 'update'] as const).map((capability) => ({ ...buildDependency(group, 'sys/hosts/self'), capability })),
+  ];
+}
+
+/** Yields what a service needs to obtain its token, its definition and its SVIDs. */
+function* iterateLoginEdges(from: AccessNode, { name, definition, delivery }: StoredService): Generator<AccessEdge> {
+  const place = definition.runs_on;
+  yield buildDependency(from, `${getLoginMount(place)}login`);
+  yield { ...buildDependency(from, getServicePath(name)), capability: 'read' };
+  const minter: AccessNode = 'hosts' in place ? { ...from, kind: 'host-group', name: place.hosts } : from;
+  if (minter !== from) yield { kind: 'depends-on', from, to: minter };
+  if (delivery.spiffe === null) return;
+  for (const action of ['mintjwt', 'mintx509'])
+    yield { ...buildDependency(minter, `${delivery.spiffe.role}/${action}`), capability: 'update' };
+}
 
 function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredService): Generator<AccessEdge> {
   const { scope } = from;
@@ -62,7 +86,9 @@ function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredServ
     // A service issues certificates from its own copy of the role.
     yield need.kind === 'certificate'
       ? buildDependency(from, getNamedRolePath(need))
-      : { ...buildDependency(from, apiPath), capability };
+      : { ...buildDependency(from, apiPath), capability, fields: need.fields };
+    for (const action of need.kind === 'certificate' ? ['issue', 'sign'] : [])
+      yield { ...buildDependency(from, `${need.mount}${action}/${getServiceRoleName(service.name)}`), capability };
   }
 }
 

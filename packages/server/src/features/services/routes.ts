@@ -61,6 +61,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       operation: 'write',
       path: 'services/:name',
       issues: 'token',
+      changes: 'service',
       summary: 'Create or replace a service, with its policy and roles',
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
@@ -83,6 +84,7 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
     route.reviewed({
       operation: 'delete',
       path: 'services/:name',
+      changes: 'service',
       summary: 'Delete a service with its policy and roles, and revoke its tokens',
       fields: { name },
       isPriority: true,

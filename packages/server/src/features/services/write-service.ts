@@ -21,7 +21,7 @@ import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
-import { createMountFinder, loadEnvironment } from './environment.ts';
+import { loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
 import { NestedRequests } from '../../request/nested-requests.ts';
 import { discardSpiffeRoleEdits, findAttachedAcl } from './outside-restrictions.ts';
@@ -31,6 +31,7 @@ import { buildRetirement, requireRoomToRetire } from '../containment/retire.ts';
 import { deriveServicePrincipal, isSuspended } from '../../request/service-links.ts';
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
+import { createMountFinder } from '../../request/mount-finder.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.

@@ -43,6 +43,7 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
     route.reviewed({
       ...itemRoute,
       operation: 'write',
+      changes: 'nothing',
       summary: "Create or change a webhook; it receives the events that the caller's policies allow",
       fields: webhookFields,
       exists: ({ state }, { name }) => readWebhook(state, name) !== undefined,

@@ -12,14 +12,7 @@ import { listFolders, listConsumedObjects } from './engine-objects.ts';
 import { findLoss, type Loss } from './evaluate-use.ts';
 import { formatUse, isCallerVisible, isUseVisible } from './format-uses.ts';
 import { PageCollector } from './pages.ts';
-import {
-  type ChangeInput,
-  type Effect,
-  getRoleKey,
-  type Plan,
-  planChanges,
-  type RoleChange,
-} from './planned-changes.ts';
+import { type ChangeInput, getRoleKey, planChanges } from './planned-changes.ts';
 import {
   cacheAccess,
   type Caller,
@@ -29,6 +22,8 @@ import {
   iteratePathUses,
   type Use,
 } from './recorded-uses.ts';
+import { type DependencyJudge, reportDependents } from './impacted-dependents.ts';
+import type { Effect, Plan, RoleChange } from './plan.ts';
 import { listPoliciesIn } from './policy-uses.ts';
 import { listLogins } from './references.ts';
 import { iterateTokens, listVariants, type Login, resolveAccess, type Subject } from './subjects.ts';
@@ -44,16 +39,14 @@ type Finding = Verdict & { readonly use: Use; readonly hasTokens: boolean };
 
 const outcomes: readonly Verdict['outcome'][] = ['denied', 'denied-at-next-login', 'may-be-denied'];
 
-/** Reports the recorded uses that work now, and would or might fail after the changes. */
+/** Reports the recorded uses and the declared needs that would or might fail after the changes. */
 export async function reportImpact(
   context: ReportContext,
   changes: readonly ChangeInput[],
 ): Promise<ReportBody<ImpactReport>> {
   const plan = await planChanges(context, changes);
   await extendToChildTokens(context, plan);
-  const acls = new AclCache();
-  const getStage = (step: number): Stage => ({ plan, step, acls, state: (mount) => plan.overlay.read(mount, step) });
-  const last = getStage(changes.length - 1);
+  const last = createStage({ plan, acls: new AclCache() }, changes.length - 1);
   const found = new PageCollector<Finding>(
     context.range,
     ({ outcome, use }) => outcomes.indexOf(outcome) * 2 ** 48 - use.lastMs,
@@ -79,18 +72,44 @@ export async function reportImpact(
     add(use, pickWorst(undefined, listPathEffects(context, last, use), 'denied'), true);
   }
   const { items, total } = found.toPage();
-  const impacted = await mapYielding(items, async ({ use, hasTokens, outcome, reason }) => {
-    // Binary search for the change that causes this outcome.
-    let [low, high] = [0, last.step];
-    while (low < high) {
-      await context.pace();
-      const middle = (low + high) >> 1;
-      if (createJudge(context, getStage(middle), use.caller, hasTokens)(use)?.outcome === outcome) high = middle;
-      else low = middle + 1;
-    }
-    return { ...formatUse(context, use), outcome, reason, change: high };
+  const impacted = await mapYielding(items, async (finding) => {
+    const { use, outcome, reason } = finding;
+    return { ...formatUse(context, use), outcome, reason, change: await findCause(context, last, finding) };
   });
-  return { impacted: { items: impacted, total }, caller_count: callerIds.size, unevaluated: plan.unevaluated };
+  const dependents = await reportDependents(context, plan, createDependencyJudge(context, last));
+  return {
+    impacted: { items: impacted, total },
+    caller_count: callerIds.size,
+    dependents,
+    unevaluated: plan.unevaluated,
+  };
+}
+
+function createStage({ plan, acls }: Pick<Stage, 'plan' | 'acls'>, step: number): Stage {
+  return { plan, step, acls, state: (mount) => plan.overlay.read(mount, step) };
+}
+
+/** Returns the index of the change that causes an outcome, by binary search. */
+async function findCause(context: ReportContext, last: Stage, { use, hasTokens, outcome }: Finding): Promise<number> {
+  let [low, high] = [0, last.step];
+  while (low < high) {
+    await context.pace();
+    const middle = (low + high) >> 1;
+    if (createJudge(context, createStage(last, middle), use.caller, hasTokens)(use)?.outcome === outcome) high = middle;
+    else low = middle + 1;
+  }
+  return high;
+}
+
+function createDependencyJudge(context: ReportContext, last: Stage): DependencyJudge {
+  return async (use) => {
+    const verdict = (await isAffected(context, last, use.caller))
+      ? createJudge(context, last, use.caller, true)(use)
+      : pickWorst(undefined, listPathEffects(context, last, use), 'denied');
+    if (verdict === undefined) return undefined;
+    const change = await findCause(context, last, { ...verdict, use, hasTokens: true });
+    return { is_certain: verdict.outcome !== 'may-be-denied', reason: verdict.reason, change };
+  };
 }
 
 /** Applies the effects on an entity's logins to its child tokens, which have no role. Terraform always uses a child token. */
@@ -131,21 +150,23 @@ async function* iterateAffectedUses(context: ReportContext, { paths }: Plan): As
 
 /** Yields the callers whose login or permissions depend on something that changes. */
 async function* iterateAffectedCallers(context: ReportContext, stage: Stage): AsyncGenerator<Caller> {
-  const { overlay, scopes, removed, logins, roleChanges } = stage.plan;
+  const { scopes, removed, roleChanges } = stage.plan;
   if (scopes.size + removed.size + roleChanges.size === 0) return;
-  for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
-    if (!isCallerVisible(context, caller)) continue;
-    const { hits } = overlay;
-    for (const scope of scopes.values()) {
-      if (!isWithin(scope, caller.scope.id)) continue;
-      await context.pace();
-      for (const subject of listVariants(caller)) readPermissionInputs(context, stage, subject, scope);
-    }
-    const hasChangedLogin = listLoginKeys(caller).some((key) => logins.has(key) || roleChanges.has(key));
-    const hasOtherEntity = findNextEntityId(context, stage, caller) !== caller.entityId;
-    if (overlay.hits > hits || hasChangedLogin || hasOtherEntity || listLostMounts(context, stage, caller).length > 0)
-      yield caller;
+  for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
+    if (isCallerVisible(context, caller) && (await isAffected(context, stage, caller))) yield caller;
+}
+
+async function isAffected(context: ReportContext, stage: Stage, caller: Caller): Promise<boolean> {
+  const { overlay, scopes, logins, roleChanges } = stage.plan;
+  const { hits } = overlay;
+  for (const scope of scopes.values()) {
+    if (!isWithin(scope, caller.scope.id)) continue;
+    await context.pace();
+    for (const subject of listVariants(caller)) readPermissionInputs(context, stage, subject, scope);
   }
+  const hasChangedLogin = listLoginKeys(caller).some((key) => logins.has(key) || roleChanges.has(key));
+  const hasOtherEntity = findNextEntityId(context, stage, caller) !== caller.entityId;
+  return overlay.hits > hits || hasChangedLogin || hasOtherEntity || listLostMounts(context, stage, caller).length > 0;
 }
 
 /** Reads the keys on which a subject's permissions depend. If only its namespace's policies change, that needs no ACL. */

@@ -7,6 +7,8 @@ export const pageOffsetMax = 200_000;
 export const rulesPerGrantMax = 10;
 /** Maximum number of gaps that a report lists. It counts the rest. */
 export const gapsPerReportMax = 100;
+/** Maximum number of dependents that the response to a change of a mount names. It counts the rest. */
+export const dependentsPerWarningMax = 20;
 /** Maximum number of changes that are evaluated together. */
 export const changesPerReportMax = 5_000;
 /** Maximum number of exact paths that replace a wildcard. More would be harder to review than the wildcard. */

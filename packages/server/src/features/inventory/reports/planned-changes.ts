@@ -1,62 +1,26 @@
 // Translates proposed requests to their effects. Policies and identities are changed by their real handlers, in an overlay. Other
 // handlers may call external systems or need secret fields, so their effects are derived from the declarations of their routes.
-import type { ImpactReport } from '@lockstep/contract/access-reports';
-import type { EngineRoute } from '@lockstep/contract/engine';
+import { isDeepStrictEqual } from 'node:util';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import { listField, parseBoolean } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
-import type { RouteMatch } from '@lockstep/contract/route-table';
-import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { RouteDeclaration } from '@lockstep/contract/inventory';
+import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import { resolveKvPath } from '../../../request/kv-path.ts';
 import { canonicalizeRequestTarget } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
-import type { ResolvedMount } from '../../../request/resolution.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { findGrant, type Grant, listGrantSources } from '../grants.ts';
+import { findGrant, listGrantSources } from '../grants.ts';
 import { listForwardedPaths, type ReportContext } from './context.ts';
 import { hasAcmeClients, listFolders, listObjectTypes, readSettings, hasUndeclaredRoute } from './engine-objects.ts';
-import type { Loss } from './evaluate-use.ts';
 import { overlayBytesMax } from './limits.ts';
 import { simulateServiceChange } from './services.ts';
-import { type Change, type Simulation, simulateChange, throwUnevaluated } from './simulate-change.ts';
+import { type Change, simulateChange, throwUnevaluated } from './simulate-change.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
 import { listRolePolicies } from './subjects.ts';
-
-export interface Effect extends Loss {
-  /** The index of the change. */
-  readonly change: number;
-  /** The newest deleted version of a secret whose current version remains. */
-  readonly version?: number;
-}
-
-/** A change to the policies that a role gives. */
-export interface RoleChange {
-  readonly change: number;
-  readonly added: readonly string[];
-  readonly removed: readonly string[];
-}
-
-/** The combined effects of a list of changes. The key of an object is its namespace followed by its API path. */
-export interface Plan extends Simulation {
-  /** The namespaces whose policies or identities change. */
-  readonly scopes: Map<string, Scope>;
-  /** The deleted mounts and namespaces, by ID. */
-  readonly removed: Map<string, Effect>;
-  /** The effects on the consumers of an engine's objects. A folder has those of the objects below it. */
-  readonly objects: Map<string, Effect>;
-  /** The effects on writes to a deleted secret. A key is `update` or `patch`, a space, and the key of the written path. */
-  readonly writes: Map<string, Effect>;
-  /** The paths and folders whose callers `removed`, `objects` and `writes` may affect. */
-  readonly paths: Map<string, { readonly scope: Scope; readonly path: string }>;
-  /** The effects on logins, by the key of a role, the ID of an auth mount, or an entity's ID for its child tokens. */
-  readonly logins: Map<string, Effect>;
-  /** The policy changes, keyed like `logins`. Only the changes under a role's key are certain to apply. */
-  readonly roleChanges: Map<string, RoleChange[]>;
-  /** The roles after the changes so far. */
-  readonly roles: Map<string, Pick<Grant, 'policies' | 'addsDefault'>>;
-  readonly unevaluated: ImpactReport['unevaluated'][number][];
-}
+import { getNodeKey } from '../../../request/access-edges.ts';
+import { addMountChange, unknownAcmeClients } from './mount-changes.ts';
+import { addEffect, type Effect, type Plan, type RoutedChange } from './plan.ts';
 
 export interface ChangeInput {
   readonly operation: string;
@@ -65,18 +29,16 @@ export interface ChangeInput {
   readonly fields: JsonObject;
 }
 
-interface RoutedChange extends Change {
-  readonly mount: ResolvedMount;
-  readonly match: RouteMatch<EngineRoute>;
-}
-
 export async function planChanges(context: ReportContext, inputs: readonly ChangeInput[]): Promise<Plan> {
   const plan: Plan = {
     overlay: new StateOverlay(context.runtime),
     created: new Set(),
     scopes: new Map(),
     removed: new Map(),
+    affected: new Map(),
+    dropped: new Map(),
     objects: new Map(),
+    replaced: new Map(),
     writes: new Map(),
     paths: new Map(),
     logins: new Map(),
@@ -99,6 +61,7 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
         path: apiPath,
         fields,
         operation: operation === 'delete' ? operation : 'write',
+        isWholeBody: operation === 'replace',
       });
     } catch (error) {
       const isRefusal = error instanceof LockstepError && errorTable[error.code].http < 500;
@@ -111,7 +74,6 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
 
 const unknownEffect = 'the effect of this change on callers is not known';
 const undeclaredRoutes = 'the callers are not evaluated, because a route of this mount does not declare what it uses';
-const unknownAcmeClients = 'the requests of ACME clients are not recorded';
 
 async function addChange(context: ReportContext, plan: Plan, change: Change): Promise<void> {
   const { scope, path, operation } = change;
@@ -122,17 +84,18 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   const found = mount?.routes.find(operation, mount.relativePath);
   if (mount === undefined || found?.kind !== 'found')
     return throwUnevaluated(`no route accepts a ${operation} of this path`);
-  if (/^(?:sys\/(?:policy|policies\/acl)|identity\/(?:entity|group|(?:entity-|group-)?alias))(?:\/|$)/.test(path)) {
-    plan.scopes.set(scope.id, scope);
-    return await simulateChange(context, plan, change);
-  }
-  if (found.match.route.path === 'services/:name' && path.startsWith('sys/')) {
-    plan.scopes.set(scope.id, scope);
-    return simulateServiceChange(context, plan, change, found.match.parameters['name'] ?? '');
-  }
+  const { route, parameters } = found.match;
+  const changes = route.changes ?? (isConsumer(mount, route) ? 'nothing' : undefined);
+  if (changes === 'nothing') return;
+  plan.affected.set(scope.id, scope);
+  if (operation === 'delete') plan.dropped.set(getNodeKey({ kind: 'path', scope, name: path }), ['']);
+  if (changes === 'permissions' || changes === 'service') plan.scopes.set(scope.id, scope);
+  if (changes === 'permissions') return await simulateChange(context, plan, change);
+  if (changes === 'service') return simulateServiceChange(context, plan, change, parameters['name'] ?? '');
   const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
   const routed = { ...change, path: storedPath, mount, match: found.match };
-  if (path.startsWith('sys/')) return await addSystemChange(context, plan, routed);
+  if (changes !== undefined) return await addMountChange(context, plan, routed);
+  if (path.startsWith('sys/')) throwUnevaluated(unknownEffect);
   if (path.startsWith('auth/')) await addLoginChange(context, plan, routed);
   else if (mount.engine.inventory?.secrets === undefined) await addObjectChange(context, plan, routed);
   else addSecretChange(context, plan, routed);
@@ -143,31 +106,9 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
 const harmlessField =
   /^(?:(?:token_|default_|secret_id_)?(?:explicit_)?(?:max_)?ttl|(?:token_|rotation_)?period|display_name)$/;
 
-async function addSystemChange(
-  context: ReportContext,
-  plan: Plan,
-  { scope, path, operation, index, match }: RoutedChange,
-): Promise<void> {
-  const { runtime } = context;
-  if (
-    operation === 'write' &&
-    /^(?:audit\/|policies\/password\/|events\/webhooks\/|plugins\/catalog\/)|\/tune$/.test(match.route.path)
-  )
-    return;
-  const [, kind] = /^(mounts|auth|namespaces)\/:\w+\*?$/.exec(match.route.path) ?? [];
-  if (kind === undefined) throwUnevaluated(unknownEffect);
-  const folder = `${path.replace(/^sys\/(?:mounts\/|namespaces\/)?/, '')}/`;
-  const child = descendByPath(runtime, scope, folder);
-  const namespace = child.path === '' && child.scope.id !== scope.id ? child.scope : undefined;
-  const id = (kind === 'namespaces' ? namespace : readMountTable(runtime.state(scope.mounts.system)).byPath.get(folder))
-    ?.id;
-  const mount = resolveMount(runtime, scope, 'read', folder);
-  const isFree = child.scope.id === scope.id && mount === undefined;
-  if (operation === 'write' && isFree) plan.created.add(scope.path + folder);
-  if (operation === 'write' || id === undefined) return;
-  plan.removed.set(id, { change: index, isCertain: true, reason: `${folder} is deleted` });
-  plan.paths.set(scope.path + folder, child);
-  if (mount !== undefined && (await hasAcmeClients(context, scope, mount))) throwUnevaluated(unknownAcmeClients);
+/** Reports whether a route only issues a credential, or uses a role or key. */
+function isConsumer({ engine }: RoutedChange['mount'], { issues, uses }: RouteDeclaration): boolean {
+  return issues !== undefined || (uses !== undefined && engine.inventory?.secrets === undefined);
 }
 
 function addSecretChange({ runtime, call, notes }: ReportContext, plan: Plan, change: RoutedChange): void {
@@ -176,7 +117,7 @@ function addSecretChange({ runtime, call, notes }: ReportContext, plan: Plan, ch
   const path = `${mount.view.path}${listObjectTypes(mount)[0]?.folder}${name}`;
   const [section] = mount.engine.kind === 'kv' ? match.route.path.split('/') : ['data'];
   if (operation === 'write' && section !== 'delete' && section !== 'destroy') {
-    if (section === 'data') plan.objects.delete(scope.path + path);
+    if (section === 'data') addSecretWrite(plan, scope.path + path, change);
     else if ('cas_required' in fields || 'delete_version_after' in fields) throwUnevaluated(unknownEffect);
     return;
   }
@@ -203,10 +144,17 @@ function addSecretChange({ runtime, call, notes }: ReportContext, plan: Plan, ch
   }
 }
 
+function addSecretWrite(plan: Plan, key: string, { mount, fields, index, isWholeBody }: RoutedChange): void {
+  plan.objects.delete(key);
+  const data = (mount.engine.kind === 'kv' ? getObjectField(fields, 'data') : undefined) ?? fields;
+  if (isWholeBody === true) plan.replaced.set(key, { change: index, data });
+}
+
 async function addObjectChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
-  const { scope, path, mount, match, operation, fields, index } = change;
+  const { scope, path, mount, match, operation, index } = change;
   if (!listObjectTypes(mount).some(({ folder }) => match.route.path.replace(/:\w+$/, '') === folder))
     throwUnevaluated(hasUndeclaredRoute(mount) ? undeclaredRoutes : unknownEffect);
+  const fields = await addResetFields(context, change);
   const changed = Object.keys(fields).find((name) => !harmlessField.test(name));
   const isCertain = operation === 'delete';
   if ((!isCertain && changed === undefined) || (await readSettings(context, scope, path)) === undefined) return;
@@ -216,21 +164,35 @@ async function addObjectChange(context: ReportContext, plan: Plan, change: Route
   if (await hasAcmeClients(context, scope, mount)) throwUnevaluated(unknownAcmeClients);
 }
 
+/** Returns a change's fields, with null for each stored setting that its route resets. A route with a form has settings. */
+async function addResetFields(context: ReportContext, change: RoutedChange): Promise<JsonObject> {
+  const { form, fields: specs } = change.match.route;
+  if (change.isWholeBody !== true || form === undefined || (form.update ?? 'replace') !== 'replace')
+    return change.fields;
+  const stored = (await readSettings(context, change.scope, change.path)) ?? {};
+  const given = Object.keys({ ...change.fields, ...change.match.parameters }).map(
+    (name) => specs[name]?.aliasOf ?? name,
+  );
+  const reset = Object.entries(specs).filter(([name, { initial, aliasOf }]) => {
+    const value = stored[name];
+    if (value === undefined || aliasOf !== undefined || given.includes(name)) return false;
+    return initial === undefined
+      ? Boolean(value) && JSON.stringify(value) !== '[]'
+      : !isDeepStrictEqual(value, initial);
+  });
+  return { ...change.fields, ...Object.fromEntries(reset.map(([name]) => [name, null])) };
+}
+
 function addObjectEffect({ objects }: Plan, key: string, effect: Effect): void {
   addEffect(objects, key, effect);
   for (const folder of listFolders(key)) objects.set(folder, { ...effect, isCertain: false });
 }
 
-function addEffect(effects: Map<string, Effect>, key: string, effect: Effect): void {
-  if (effects.get(key)?.isCertain !== true) effects.set(key, effect);
-}
-
 async function addLoginChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
-  const { scope, mount, match, operation, fields, index } = change;
+  const { scope, mount, match, operation, index } = change;
   const source = listGrantSources(mount.engine).find(({ read }) => `${match.route.path}/`.startsWith(`${read.path}/`));
   if (source === undefined && mount.engine === context.runtime.tokenEngine) throwUnevaluated(unknownEffect);
   const setting = source === undefined ? '' : match.route.path.slice(source.read.path.length);
-  if (/^\/(?:custom-)?secret-id$/.test(setting)) return;
   const path = change.path.slice(0, change.path.length - setting.length);
   const role = source && (await findGrant(context.runtime, scope, context.call, path));
   // A directory's users can log in without a user record in the mount, and their groups are not recorded.
@@ -244,6 +206,7 @@ async function addLoginChange(context: ReportContext, plan: Plan, change: Routed
   const before = plan.roles.get(getRoleKey(scope, path)) ?? role ?? { policies: [], addsDefault: false };
   let { policies, addsDefault } =
     operation === 'delete' && (isDirectory || setting === '/policies') ? { ...before, policies: [] } : before;
+  const fields = await addResetFields(context, change);
   const specs = match.route.fields;
   for (const name of Object.keys(fields).filter((one) => !((specs[one]?.aliasOf ?? '') in fields))) {
     if (name === 'token_no_default_policy') addsDefault = !parseBoolean(name, fields[name] ?? false);

@@ -84,7 +84,11 @@ const nameFields = {
   }),
 } satisfies OwnFields<LookupRequest>;
 const changeFields = {
-  operation: textField({ description: 'Type of the request', required: true, oneOf: ['write', 'delete'] }),
+  operation: textField({
+    description: 'Type of the request; replace is a write with its whole body',
+    required: true,
+    oneOf: ['write', 'replace', 'delete'],
+  }),
   namespace: textField({ description: "Namespace, relative to the request's", default: '' }),
   path: textField({ description: 'API path', required: true }),
   fields: secretField(objectField({ description: 'The fields that change; a secret value may be null', default: {} })),

@@ -1,7 +1,6 @@
 // What the reports need to know about services, and about the policies and roles that derive from them.
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { encodeStoredPolicy } from '@lockstep/policy/stored-policy';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import type { ServiceEnvironment } from '@lockstep/service/environment';
@@ -14,7 +13,12 @@ import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 import { listFolders } from './engine-objects.ts';
-import type { Change, Simulation } from './simulate-change.ts';
+import type { Plan } from './plan.ts';
+import type { Change } from './simulate-change.ts';
+import { resolveNeeds } from '@lockstep/service/needs';
+import { ServiceError } from '@lockstep/service/service-error';
+import { getNodeKey } from '../../../request/access-edges.ts';
+import { createMountFinder } from '../../../request/mount-finder.ts';
 
 export interface DerivationSource {
   readonly kind: 'service' | 'host group';
@@ -42,31 +46,43 @@ export function findDerivationSource(
  */
 export function simulateServiceChange(
   context: ReportContext,
-  { overlay, created }: Simulation,
+  { overlay, created, dropped }: Plan,
   { scope, operation, fields, index }: Change,
   name: string,
 ): void {
   const record = readServiceRecord(context.runtime.state(scope.mounts.service), name);
   if (record === undefined) return;
   const service = operation === 'write' ? parseDefinition(name, fields) : undefined;
+  const node = getNodeKey({ kind: 'service', scope, name });
+  const before = parseDefinition(name, JSON.parse(record.definitionJson));
   const key = policyStorageKey(getServicePolicyName(name));
-  if (
-    service === undefined ||
-    !isDeepStrictEqual(service.definition.runs_on, JSON.parse(record.definitionJson).runs_on)
-  )
+  if (service === undefined || !isDeepStrictEqual(service.definition.runs_on, before.definition.runs_on)) {
+    dropped.set(node, ['']);
     return overlay.write(scope.mounts.policy, index).delete(key);
+  }
+  dropped.set(node, listDroppedNeeds(context, scope, before, service));
   // A mount that the changes create has no recorded uses.
   const sources = service.sources.filter(({ path }) => !listFolders(path).some((one) => created.has(scope.path + one)));
   const text = derivePolicy(context, scope, { ...service, sources });
   overlay.write(scope.mounts.policy, index).put(key, encodeStoredPolicy({ text, allowsSlashes: false }));
 }
 
+function listDroppedNeeds(
+  { runtime }: ReportContext,
+  scope: Scope,
+  before: ParsedService,
+  after: ParsedService,
+): readonly string[] {
+  const kept = new Set(after.sources.map(({ path }) => path));
+  return resolveNeeds(before, createMountFinder(runtime, scope)).flatMap((need) => {
+    if (need instanceof ServiceError || kept.has(need.path)) return [];
+    return need.kind === 'certificate' ? need.mount : need.apiPath;
+  });
+}
+
 function derivePolicy({ runtime }: ReportContext, scope: Scope, service: ParsedService): string {
   const environment: ServiceEnvironment = {
-    findMount: (path) => {
-      const mount = findMountByPath(runtime.state(scope.mounts.system), path);
-      return mount && { path: mount.view.path, type: mount.kind === 'kv' ? 'kv-v2' : mount.kind };
-    },
+    ...createMountFinder(runtime, scope),
     // The policy depends on no setting of the SPIFFE mount or a PKI role. An earlier change may create them, and an error
     // would reveal them to a client that cannot read them.
     readObject: () => ({ trust_domain: 'example.org', require_cn: false, key_type: 'any' }),

@@ -18,6 +18,8 @@ export interface Change {
   readonly scope: Scope;
   readonly path: string;
   readonly fields: JsonObject;
+  /** True if `fields` is the request's body, and not the difference that it makes. */
+  readonly isWholeBody?: boolean;
 }
 
 export interface Simulation {

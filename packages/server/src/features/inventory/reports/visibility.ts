@@ -21,12 +21,13 @@ export class Visibility {
   /** The outermost namespace in which the client has `sudo` on the route. */
   readonly #sudoNamespace: NamespaceId | undefined;
 
-  constructor(runtime: Authorizer, call: Call, routePath: string) {
+  /** @param routePath - Undefined outside a report, where `sudo` reveals nothing. */
+  constructor(runtime: Authorizer, call: Call, routePath: string | undefined) {
     this.#runtime = runtime;
     this.#call = call;
     const { id, ancestors } = call.namespace;
     this.#sudoNamespace =
-      call.caller?.hasSudo === true
+      routePath !== undefined && call.caller?.hasSudo === true
         ? (ancestors.find((ancestor) => this.#allows(readScope(runtime, ancestor), routePath, 'sudo')) ?? id)
         : undefined;
   }

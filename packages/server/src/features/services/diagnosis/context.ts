@@ -9,10 +9,10 @@ import type { ServiceError } from '@lockstep/service/service-error';
 import type { Runtime } from '../../../request/runtime.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
-import { createMountFinder } from '../environment.ts';
 import { NestedRequests } from '../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
+import { createMountFinder } from '../../../request/mount-finder.ts';
 
 /** The inputs of a check or a status. */
 export interface ServiceContext {
