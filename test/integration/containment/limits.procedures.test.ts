@@ -1,13 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
-import { containmentCodec, principalRetiredCodec } from '@lockstep/auth/token/facts.generated';
+import { containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { readRetirement } from '@lockstep/auth/token/containment/retirements';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { derivePrincipal } from '@lockstep/contract/provenance';
 import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { createShopTenant, job } from '../services/team.fixture.ts';
+import { createShopTenant, createTeam, job, manageServices } from '../services/team.fixture.ts';
 
 test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
   const { node, ask, save, restore, close } = await openRestoreTestNode();
@@ -47,18 +50,25 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
   await contain('', 'a');
 });
 
-test('a team that creates and deletes services leaves room for the invitations of hosts', async () => {
+test('a team that creates and deletes services leaves room for other teams and for hosts', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
   const root = new Session(node, node.rootToken);
   const { admin, team } = await createShopTenant(root, 'shop');
   const { runtime } = node;
   const tenant = String(await root.read('data.id', 'sys/namespaces/shop'));
-  const retirement = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant } as const;
-  for (let done = 0; done < 30_000; done += 1000) {
+  const other = await createTeam(admin, 'other', manageServices);
+  for (const name of ['old', 'kept']) await team.write(`sys/services/shop-${name}`, { owner: 'shop', runs_on: job });
+  await team.send('DELETE', 'sys/services/shop-old');
+  const first = readRetirement(getStore(runtime), derivePrincipal(NamespaceId(tenant), 'login', 'shop-old'));
+  const retirement = { ...(first ?? expect.unreachable()), type: 'principalRetired' } as const;
+  for (let done = 0; done < 34_000; done += 1000) {
     const facts = Array.from({ length: 1000 }, () => toFactRecord(runtime, { ...retirement, principal: randomUUID() }));
     await runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
   }
   await expect(team.write('sys/services/shop-orders', { owner: 'shop', runs_on: job })).rejects.toThrow('too many');
+  await other.write('sys/services/shop-other', { owner: 'other', runs_on: job });
+  await team.send('DELETE', 'sys/services/shop-kept');
+  await root.in('shop').write('sys/services/shop-orders', { owner: 'shop', runs_on: job });
   await admin.write('sys/hosts/groups/web/invite', { name: 'web-1' });
 });

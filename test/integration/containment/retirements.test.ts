@@ -1,15 +1,24 @@
 import { readContainmentCounter } from '@lockstep/auth/token/containment/records';
-import { findRetirement } from '@lockstep/auth/token/containment/retirements';
-import { containmentCodec, principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { findRetirement, readRetirement } from '@lockstep/auth/token/containment/retirements';
+import {
+  containmentCodec,
+  containmentItemCodec,
+  type PrincipalRetired,
+  principalRetiredCodec,
+  tokenFacts,
+} from '@lockstep/auth/token/facts.generated';
 import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
-import { toFactRecord } from '@lockstep/server/features/containment/store';
+import { decodeCarried, findActiveFilter } from '@lockstep/auth/token/containment/carried-blocks';
+import type { Runtime } from '@lockstep/server/request/runtime';
+import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
 import { stabilizeTime } from '../../support/stable-time.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { findHost, HostMachine, prepareForServices, requireToken } from '../hosts/enrolled-host.fixture.ts';
@@ -21,9 +30,14 @@ const orders = derivePrincipal(rootNamespace, 'login', 'orders');
 
 /** Starts a node with the service `orders`, which runs on the host `web-1`. */
 async function startSite() {
-  const node = await startTestNode();
-  onTestFinished(() => node.close());
+  const init = { secret_shares: 1, secret_threshold: 1 };
+  const cluster = await TestCluster.create({ isInProcess: true, settings: { seal: { type: 'shamir' } }, init });
+  onTestFinished(() => cluster.close());
+  await cluster.open();
+  await cluster.initialize();
+  const node = cluster.first;
   const root = new Client({ node });
+  await unseal(root);
   await prepareForServices(node);
   const { runtime } = node;
   const place = (hosts: string) => root.ask('sys/services/orders', { owner: 'shop', runs_on: { hosts } });
@@ -55,6 +69,20 @@ async function startSite() {
     'moved service': () => place('other'),
   };
   return { node, root, runtime, host, place, obtain, save, revoke };
+}
+
+/** Restores by force, which seals the node. As after a crash, the leader then writes nothing back from its memory. */
+async function restoreAndUnseal(root: Client, snapshot: Buffer): Promise<void> {
+  const { node } = root.options;
+  await root.ask(`${snapshotPath}-force`, snapshot);
+  await node.until('the seal', () => root.ask<boolean>('sys/seal-status', undefined, 'sealed'));
+  await unseal(root);
+}
+
+async function unseal(root: Client): Promise<void> {
+  const { node } = root.options;
+  await root.ask('sys/unseal', { key: getAt(node.initResponse, 'keys.0') });
+  await node.until('the unseal', async () => (await root.send('sys/mounts')).status === 200);
 }
 
 describe.each(['removed host', 'deleted service', 'moved service'] as const)('the credentials of a %s', (kind) => {
@@ -142,21 +170,73 @@ test('a retirement that a restore has kept expires, and a later restore says wha
   expect(await restore()).toEqual([expect.stringContaining('hosts that were removed more than 32 days ago')]);
 });
 
-test("a restore keeps more retirements than its log entry holds, and one tenant does not displace another's", async () => {
-  const { runtime, save, revoke } = await startSite();
-  const restore = await save();
-  await revoke['deleted service']();
+describe('a restore with more retirements than its log entry can list', () => {
   // Long principals fill the entry with few records.
-  const principals = Array.from({ length: 700 }, (_, at) => String(at).padEnd(2_000, '-'));
-  const facts = principals.map((principal) => ({
-    mount: clusterMounts.token,
-    factVersion: runtime.factVersion,
-    fact: tokenFacts.encode({ ...principalRetiredCodec.initial, type: 'principalRetired', principal, tenant: 'other' }),
-  }));
-  await runtime.recordFacts({ facts, expects: [] });
-  expect(await restore()).toEqual([expect.stringContaining('apply again now')]);
-  expect(Buffer.from(runtime.carriedContainments ?? []).includes(orders)).toBe(true);
-  expect(principals.filter((one) => findRetirement(runtime.state(clusterMounts.token), one) === undefined)).toEqual([]);
+  const principals = Array.from({ length: 700 }, (_, at) => `:s:${at}`.padEnd(2_000, '-'));
+  const fill = (runtime: Runtime, fields: Partial<PrincipalRetired>) => {
+    const common = { ...principalRetiredCodec.initial, ...fields, type: 'principalRetired' } as const;
+    const facts = principals.map((principal) => toFactRecord(runtime, { ...common, principal }));
+    return runtime.recordFacts({ facts, expects: [] });
+  };
+
+  test("writes them all back, and one tenant does not displace another's", async () => {
+    const { runtime, save, revoke } = await startSite();
+    const restore = await save();
+    await revoke['deleted service']();
+    await fill(runtime, { tenant: 'other' });
+    expect(await restore()).toEqual([]);
+    const carried = decodeCarried(runtime.carriedContainments ?? expect.unreachable());
+    expect(carried.retirements.map(({ principal }) => principal)).toContain(orders);
+    expect(principals.filter((one) => !readRetirement(getStore(runtime), one)).length).toBe(0);
+    expect(findActiveFilter(getStore(runtime), carried)).toBeUndefined();
+  });
+
+  test('keeps them until they expire if the leader cannot write them back', async () => {
+    const { node, root, runtime, host, obtain, save, revoke } = await startSite();
+    const use = await obtain();
+    const other = await HostMachine.enroll(node, 'web-2');
+    const restore = await save();
+    const { bytes } = await root.send(snapshotPath);
+    // Of teams with equally many retirements, the later ones are not listed.
+    const common = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant: rootNamespace } as const;
+    const facts = principals.map((principal, at) => toFactRecord(runtime, { ...common, principal, shares: [`${at}`] }));
+    await runtime.recordFacts({ facts, expects: [] });
+    await revoke['deleted service']();
+    await revoke['removed host']();
+    const countBlocked = () => principals.filter((one) => findRetirement(getStore(runtime), one)).length;
+    for (const run of [() => restoreAndUnseal(root, bytes), restore]) {
+      await run();
+      expect([countBlocked(), await use()]).toEqual([700, [403, 403]]);
+      expect(readRetirement(getStore(runtime), orders)).toBeUndefined();
+      expect((await host.tryLogIn()).status).not.toBe(200);
+      expect((await other.tryLogIn()).status).toBe(200);
+    }
+    await new RetirementScanner(runtime).run(new AbortController().signal);
+    expect(await root.ask('auth/approle/role/hosts-web/secret-id?list=true', undefined, 'data.keys')).toHaveLength(1);
+    node.advance(33 * dayMs);
+    await stabilizeTime(node, runtime);
+    for (let left = 700; left > 0; left -= 100) await new RetirementScanner(runtime).run(new AbortController().signal);
+    expect(countBlocked()).toBe(0);
+    expect((await host.tryLogIn()).status).not.toBe(200);
+  });
+});
+
+test('a containment is not resolved after a restore has lost its items', async () => {
+  const { root, runtime } = await startSite();
+  const { token } = await root.obtain('auth/token/create', { policies: ['default'] });
+  const { containment, is_resolved } = await root.contain(token);
+  expect(is_resolved).toBe(true);
+  const { bytes } = await root.send(snapshotPath);
+  // A repeated scan adds items without changing the blocks.
+  const items = [{ ...containmentItemCodec.initial, id: 'abc', kind: 'change', namespace: rootNamespace }];
+  const fact = toFactRecord(runtime, { type: 'containmentItemsStored', key: `root/${containment.id}`, items });
+  await runtime.recordFacts({ facts: [fact], expects: [] });
+  for (const _ of [1, 2]) {
+    await restoreAndUnseal(root, bytes);
+    expect((await root.readStatus(containment.id)).is_resolved).toBe(false);
+  }
+  await root.ask('sys/containment/dismiss', { principal: containment.id, items: ['evidence'] });
+  expect((await root.readStatus(containment.id)).is_resolved).toBe(true);
 });
 
 test("a restore's log entry holds the most containments and retirements together", async () => {
@@ -167,8 +247,8 @@ test("a restore's log entry holds the most containments and retirements together
   const list = (name: string, length: number) => Array.from({ length }, (_, at) => (name + at).padEnd(2_000, '-'));
   const retirement = { ...principalRetiredCodec.initial, type: 'principalRetired' } as const;
   await record(list('host', 640).map((principal) => ({ ...retirement, principal })));
-  // These are as large as 20,000 containments of 100 bytes.
-  for (const key of ['root/a', 'root/b', 'root/c', 'root/d'])
+  // These are as large as 20,000 containments of 125 bytes.
+  for (const key of ['root/a', 'root/b', 'root/c', 'root/d', 'root/e'])
     await record([{ ...containmentCodec.initial, type: 'containmentStarted', key, principals: list(key, 250) }]);
   expect(await restore()).toEqual([]);
   expect(await (await save())()).toEqual([]);

@@ -189,7 +189,12 @@ describe('removal and containment', () => {
       tenant: 'root',
       retiredMs: 1,
     };
-    const fact = tokenFacts.encode({ type: 'principalRetired', ...retirement, expiresMs: Date.now() + 86_400_000 });
+    const fact = tokenFacts.encode({
+      type: 'principalRetired',
+      ...retirement,
+      shares: [],
+      expiresMs: Date.now() + 86_400_000,
+    });
     const lost = {
       facts: [{ mount: clusterMounts.token, factVersion: newestFactVersion, fact }],
       expects: [],

@@ -28,6 +28,7 @@ const hostFacts: readonly IdentityFact[] = [
 
 const retirement = {
   type: 'principalRetired',
+  shares: ['team'],
   tenant: 'root',
   retiredMs: 1,
   allowsLaterLinks: false,

@@ -6,7 +6,7 @@ import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
 import { dayMs, inRoot, pickRecent, requireOk, type Rollback, type World } from '../world.ts';
 
-const snapshotPath = 'sys/storage/raft/snapshot';
+export const snapshotPath = 'sys/storage/raft/snapshot';
 
 export const workload: Workload = {
   isAlways: true,
@@ -29,7 +29,7 @@ export const workload: Workload = {
   },
 };
 
-async function restoreSnapshot({ cluster, rollbacks, call, write }: World, snapshot: Response): Promise<void> {
+export async function restoreSnapshot({ cluster, rollbacks, call, write }: World, snapshot: Response): Promise<void> {
   const rollback: Rollback = { kind: 'restore', recoveryPointMs: snapshot.sentMs, endMs: Number.POSITIVE_INFINITY };
   rollbacks.push(rollback);
   const upload = { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) };

@@ -7,11 +7,17 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['services'],
     patches: [
       {
-        module: '/containment/carryover.ts',
-        from: 'await listRetirements(runtime)',
-        to: '(await listRetirements(runtime)).filter((one) => one.allowsLaterLinks)',
+        module: '/containment/carried-retirements.ts',
+        from: '[...all.values()]',
+        to: '[...all.values()].filter((one) => one.allowsLaterLinks)',
       },
     ],
+  },
+  {
+    name: 'restore-ignores-filter',
+    invariant: 'revoked-works',
+    workloads: ['services', 'churn'],
+    patches: [{ module: '/containment/carried-retirements.ts', from: 'addToFilter(filter, one.principal);', to: '' }],
   },
   {
     // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.

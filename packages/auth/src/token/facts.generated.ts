@@ -222,7 +222,7 @@ export interface Containment {
   /** Log time up to which handovers are spared, or 0. */
   readonly sparedUntilMs: number;
   readonly kind: string;
-  /** A restore's log entry omits this field and the following ones. */
+  /** A restore's log entry omits this field and the following ones, except `tenant`. */
   readonly name: string;
   /** ID of the top-level namespace whose limits apply. */
   readonly tenant: string;
@@ -366,6 +366,8 @@ export interface PrincipalRetired {
   readonly allowsLaterLinks: boolean;
   /** A containment of a deleted namespace, without names. It starts again if a restore brings the namespace back. */
   readonly containment: Containment | undefined;
+  /** Hashed names of the nested shares of the tenant's limit that the retirement uses, outermost first. */
+  readonly shares: readonly string[];
 }
 export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = wire.message({
   principal: wire.text(1),
@@ -374,6 +376,7 @@ export const principalRetiredCodec: wire.MessageCodec<PrincipalRetired> = wire.m
   expiresMs: wire.uint(4),
   allowsLaterLinks: wire.bool(5),
   containment: wire.embed(6, containmentCodec),
+  shares: wire.repeatedText(7),
 });
 
 /** Records that a scan has revoked the credentials of these retirements. */
@@ -496,15 +499,34 @@ export const blocksCodec: wire.MessageCodec<Blocks> = wire.message({
   blocks: wire.repeatedEmbed(1, blockCodec),
 });
 
+/** A Bloom filter of the retired principals that do not fit in a restore's log entry. */
+export interface RetirementFilter {
+  readonly bits: Uint8Array;
+  /** Random, so that no client can choose names that match another's principal. */
+  readonly salt: string;
+  /** Stands for all of the filter's retirements, and has their latest times. The filter expires with it. */
+  readonly retirement: PrincipalRetired | undefined;
+}
+export const retirementFilterCodec: wire.MessageCodec<RetirementFilter> = wire.message({
+  bits: wire.bytes(1),
+  salt: wire.text(2),
+  retirement: wire.embed(3, principalRetiredCodec),
+});
+
 /** The containments and retirements that a restore keeps. */
 export interface CarriedContainments {
   readonly containments: readonly Containment[];
   readonly retirements: readonly PrincipalRetired[];
   /** A random ID of the restore. */
   readonly id: string;
+  readonly filter: RetirementFilter | undefined;
+  /** The number of listed items of each of `containments`, as 32-bit big-endian integers. */
+  readonly itemCounts: Uint8Array;
 }
 export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = wire.message({
   containments: wire.repeatedEmbed(1, containmentCodec),
   retirements: wire.repeatedEmbed(2, principalRetiredCodec),
   id: wire.text(3),
+  filter: wire.embed(4, retirementFilterCodec),
+  itemCounts: wire.bytes(5),
 });

@@ -109,6 +109,8 @@ function setItem(
   const storageKey = itemsPrefix(key) + id;
   const change = Number(item !== undefined) - Number(state.get(storageKey) !== undefined);
   for (const owner of [tenant, '*']) addToCounter(state, `items/${owner}`, change);
+  // Only a listed item has a hash as its ID.
+  if (/^[\da-f]+$/.test(id)) addToCounter(state, `items/${key}`, change);
   if (item === undefined) state.delete(storageKey);
   else state.put(storageKey, containmentItemCodec.encode(item));
 }

@@ -3,11 +3,12 @@ import { emptyValue, memoizeParser, type ReadableState } from '@lockstep/contrac
 import {
   blocksCodec,
   type CarriedContainments,
-  type Containment,
   carriedContainmentsCodec,
+  type RetirementFilter,
 } from '../facts.generated.ts';
 import { blocksPrefix, hasBlocksKey, readBlocks, toBlock } from './blocks.ts';
-import { isRetirement, retirementsRestoredKey, toRetirementBlock } from './retirements.ts';
+import { findInFilter } from './retirement-filter.ts';
+import { isRetirement, readRetirement, retirementsRestoredKey, toRetirementBlock } from './retirements.ts';
 
 /**
  * Returns a view of the token store that includes the blocks from a restore's log entry. The blocks therefore apply
@@ -16,14 +17,19 @@ import { isRetirement, retirementsRestoredKey, toRetirementBlock } from './retir
 export function withCarriedBlocks(state: ReadableState, carried: Uint8Array): ReadableState {
   const get: ReadableState['get'] = (key) => {
     if (key === hasBlocksKey) return emptyValue;
-    const added = key.startsWith(blocksPrefix) ? indexCarriedBlocks(carried).get(key) : undefined;
-    if (added === undefined) return state.get(key);
-    const stored = readBlocks(state, key.slice(blocksPrefix.length));
-    const missing = added.filter(
-      (one) =>
-        (!isRetirement(one) || hasUnwrittenRetirements(state, decodeCarried(carried))) &&
-        !stored.some((block) => block.key === one.key && block.blockedMs >= one.blockedMs),
-    );
+    if (!key.startsWith(blocksPrefix)) return state.get(key);
+    const principal = key.slice(blocksPrefix.length);
+    const added = indexCarriedBlocks(carried).get(key) ?? [];
+    const filter = findActiveFilter(state, decodeCarried(carried));
+    const filtered = filter && findInFilter(filter, principal);
+    if (added.length === 0 && filtered === undefined) return state.get(key);
+    const stored = readBlocks(state, principal);
+    const missing = [
+      ...added.filter((one) => !isRetirement(one) || hasUnwrittenRetirements(state, decodeCarried(carried))),
+      ...(filtered === undefined ? [] : [toRetirementBlock(filtered)]),
+    ]
+      .filter((one) => !stored.some((block) => block.key === one.key && block.blockedMs >= one.blockedMs))
+      .sort((a, b) => a.blockedMs - b.blockedMs);
     return missing.length === 0 ? state.get(key) : blocksCodec.encode({ blocks: [...stored, ...missing] });
   };
   return { ...state, get };
@@ -34,24 +40,26 @@ export const decodeCarried: (carried: Uint8Array) => CarriedContainments = memoi
 );
 
 /** Reports whether the state may lack some of a restore's retirements. Otherwise, a missing one has expired. */
-export function hasUnwrittenRetirements(
-  state: Pick<ReadableState, 'get'>,
-  { id, retirements }: CarriedContainments,
-): boolean {
-  return retirements.length > 0 && Buffer.from(state.get(retirementsRestoredKey) ?? []).toString() !== id;
+export function hasUnwrittenRetirements(state: Pick<ReadableState, 'get'>, { id }: CarriedContainments): boolean {
+  return Buffer.from(state.get(retirementsRestoredKey) ?? []).toString() !== id;
 }
 
-/** Returns the containments of a restore, including those of deleted namespaces. */
-export function listCarriedContainments({ containments, retirements }: CarriedContainments): readonly Containment[] {
-  return [...containments, ...retirements.flatMap(({ containment }) => containment ?? [])];
+/** Returns a restore's filter, unless the state has all of its retirements or they have expired. */
+export function findActiveFilter(
+  state: Pick<ReadableState, 'get'>,
+  carried: CarriedContainments,
+): RetirementFilter | undefined {
+  const { filter } = carried;
+  if (filter?.retirement === undefined) return undefined;
+  return hasUnwrittenRetirements(state, carried) || readRetirement(state, filter.retirement.principal) !== undefined
+    ? filter
+    : undefined;
 }
 
 const indexCarriedBlocks = memoizeParser((bytes) => {
   const carried = decodeCarried(bytes);
   const blocks = [
-    ...listCarriedContainments(carried).flatMap((one) =>
-      one.principals.map((principal) => ({ ...toBlock(one), principal })),
-    ),
+    ...carried.containments.flatMap((one) => one.principals.map((principal) => ({ ...toBlock(one), principal }))),
     ...carried.retirements.map((one) => ({ ...toRetirementBlock(one), principal: one.principal })),
   ];
   return Map.groupBy(blocks, ({ principal }) => blocksPrefix + principal);

@@ -104,7 +104,8 @@ function retire(state: WritableState, fact: PrincipalRetired, { timeMs }: FactAp
   if (!isNewRetirement(state, fact)) return;
   const { principal, retiredMs } = fact;
   const earlierMs = readRetirement(state, principal)?.expiresMs ?? 0;
-  const expiresMs = Math.max(fact.expiresMs, earlierMs, timeMs + retirementRetentionDays * 86_400_000);
+  // Each change has a new key in the expiry index, by which a restore finds it.
+  const expiresMs = Math.max(fact.expiresMs, earlierMs + 1, timeMs + retirementRetentionDays * 86_400_000);
   remove(state, principal);
   state.put(recordPrefix + principal, principalRetiredCodec.encode({ ...fact, expiresMs }));
   state.put(formatKey(retirementExpiryPrefix, expiresMs, principal), emptyValue);
@@ -126,7 +127,8 @@ function remove(state: WritableState, principal: string): void {
 }
 
 /** The containment of a deleted namespace keeps its share of the blocks, because a restore can start it again. */
-function count(state: WritableState, { tenant, containment }: PrincipalRetired, sign: 1 | -1): void {
+function count(state: WritableState, { tenant, shares, containment }: PrincipalRetired, sign: 1 | -1): void {
+  for (const share of shares) addToCounter(state, `retirements/${tenant}/${share}`, sign);
   for (const owner of [tenant, '*']) {
     addToCounter(state, `retirements/${owner}`, sign);
     if (containment !== undefined) addToCounter(state, `blocks/${owner}`, sign * containment.principals.length);

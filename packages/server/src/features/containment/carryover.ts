@@ -1,70 +1,96 @@
 // Keeps containments and retirements across a restore. The restore's log entry has their blocks, which `withCarriedBlocks`
 // enforces at once. The leader then writes them to the state, which restarts their scans.
 import { randomBytes } from 'node:crypto';
-import { decodeCarried, listCarriedContainments } from '@lockstep/auth/token/containment/carried-blocks';
+import { decodeCarried } from '@lockstep/auth/token/containment/carried-blocks';
 import { readContainment, readItem } from '@lockstep/auth/token/containment/records';
-import {
-  type Containment,
-  type ContainmentItem,
-  carriedContainmentsCodec,
-  type PrincipalRetired,
-} from '@lockstep/auth/token/facts.generated';
+import { type Containment, type ContainmentItem, carriedContainmentsCodec } from '@lockstep/auth/token/facts.generated';
 import { retirementRetentionDays } from '@lockstep/auth/token/limits';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { recordInBatches } from '../../request/batches.ts';
 import type { LogWriter, StateReader } from '../../request/runtime-interfaces.ts';
-import { getTenantId } from '../../request/scope.ts';
-import { type CarryoverRuntime, listRetirements, selectCarried, writeRetirementsBack } from './carried-retirements.ts';
+import { type CarryoverRuntime, RetirementCollector } from './carried-retirements.ts';
 import { isItemOpen } from './items.ts';
-import { carriedRetirementBytesMax, itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
+import { itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
+import { readCarriedItemCount } from './carried-items.ts';
+import type { RetirementScanner } from './retirement-scanner.ts';
 import { omitNames } from './retire.ts';
 import { evidenceItemId } from './status.ts';
-import { countRoom, findContainmentScope, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
+import {
+  countItems,
+  countRoom,
+  findContainmentScope,
+  getStore,
+  listItems,
+  scanContainments,
+  toFactRecord,
+} from './store.ts';
 import type { Carryover, RestoreContext } from '../../request/record-rules.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 
-interface SavedBlocks {
-  readonly containments: readonly Containment[];
-  /** The retirements that do not fit in the log entry. */
-  readonly overflow: readonly PrincipalRetired[];
-  /** `Restore.containments`. */
-  readonly carried: Uint8Array | undefined;
-}
-
-export function carryContainments(runtime: CarryoverRuntime): Carryover {
+export function carryContainments(runtime: CarryoverRuntime, scanner: RetirementScanner): Carryover {
   return async (restore, context) => {
+    // A scan would revoke all that the filter refuses, although the exact retirements are about to replace it.
+    using _pause = scanner.pause();
+    const { restoredIndex } = runtime;
+    const retirements = new RetirementCollector(runtime);
+    // Writes continue during these reads.
+    await retirements.collect();
     const items = await saveItems(runtime);
-    let saved: SavedBlocks = { containments: [], overflow: [], carried: undefined };
+    let containments: readonly Containment[] = [];
     const index = await restore(async () => {
-      saved = await saveBlocks(runtime);
-      return { containments: saved.carried };
+      if (runtime.restoredIndex !== restoredIndex)
+        throw new LockstepError('unavailable', 'another restore has just finished; nothing was restored, try again');
+      await retirements.collect();
+      containments = [
+        ...(await listContainments(runtime)),
+        ...retirements.listed.flatMap((one) => one.containment ?? []),
+      ];
+      return { containments: await encodeCarried(runtime, containments, retirements) };
     });
-    for (const warning of [describeUnknownBlocks(context), await writeOverflowBack(runtime, saved, context)])
-      if (warning !== undefined) context.warn(warning);
-    if (context.needsShares || saved.containments.length === 0) return index;
-    // If this fails, the leader's scanner writes the containments back without their names and items.
-    await writeContainmentsBack(runtime, saved.containments)
-      .then(() => writeItemsBack(runtime, items))
-      .catch((error: unknown) => {
-        if (!(error instanceof LockstepError)) throw error;
-      });
+    const warning = describeUnknownBlocks(context);
+    if (warning !== undefined) context.warn(warning);
+    if (context.needsShares) return index;
+    try {
+      await writeContainmentsBack(runtime, containments);
+      await writeItemsBack(runtime, items);
+      await retirements.writeBack();
+    } catch (error) {
+      // The leader's scanners write back what the log entry has.
+      if (!(error instanceof LockstepError)) throw error;
+    }
     return index;
   };
 }
 
-async function saveBlocks(runtime: CarryoverRuntime): Promise<SavedBlocks> {
+async function listContainments(runtime: CarryoverRuntime): Promise<readonly Containment[]> {
   const earlier = runtime.carriedContainments && decodeCarried(runtime.carriedContainments);
-  const containments = [...(await filterYielding(earlier?.containments ?? [], (one) => isMissing(runtime, one)))];
+  const isUnwritten = (one: Containment): boolean =>
+    isMissing(runtime, one) && findContainmentScope(runtime, one) !== undefined;
+  const containments = [...(await filterYielding(earlier?.containments ?? [], isUnwritten))];
   for await (const containment of scanContainments(runtime)) containments.push(containment);
-  const all = await listRetirements(runtime);
-  const retirements = await selectCarried(all, carriedRetirementBytesMax);
-  const selected = new Set(retirements);
-  const blocks = { containments: containments.map(omitNames), retirements, id: randomBytes(16).toString('hex') };
-  return {
-    containments,
-    overflow: await filterYielding(all, (one) => !selected.has(one)),
-    carried: containments.length + retirements.length === 0 ? undefined : carriedContainmentsCodec.encode(blocks),
-  };
+  return containments;
+}
+
+/** Returns `Restore.containments`. */
+async function encodeCarried(
+  runtime: CarryoverRuntime,
+  containments: readonly Containment[],
+  { listed, filter }: RetirementCollector,
+): Promise<Uint8Array | undefined> {
+  const retirements = listed.filter(({ containment }) => containment === undefined);
+  if (containments.length + retirements.length === 0 && filter === undefined) return undefined;
+  const itemCounts = Buffer.alloc(4 * containments.length);
+  await mapYielding(containments.entries(), ([at, { key }]) =>
+    itemCounts.writeUInt32BE(Math.max(countItems(runtime, key), readCarriedItemCount(runtime, key)), 4 * at),
+  );
+  const id = randomBytes(16).toString('hex');
+  return carriedContainmentsCodec.encode({
+    containments: containments.map(omitNames),
+    retirements,
+    filter,
+    itemCounts,
+    id,
+  });
 }
 
 /** Says what returns because this cluster has no record of its revocation. */
@@ -75,35 +101,12 @@ function describeUnknownBlocks({ isFromOtherCluster, ageMs }: RestoreContext): s
   return `the snapshot's hosts that were removed more than ${retirementRetentionDays} days ago may log in again, as may the contained principals of namespaces that were deleted then; check lockstep host list, and repeat those commands`;
 }
 
-/** Records the retirements that the log entry lacks. Returns a warning unless the snapshot has them all. */
-async function writeOverflowBack(
-  runtime: LogWriter,
-  { overflow }: SavedBlocks,
-  { needsShares }: RestoreContext,
-): Promise<string | undefined> {
-  if (overflow.length === 0) return undefined;
-  const loss = `the restore could not keep the oldest ${overflow.length} revocations of hosts and services; check lockstep host list, and repeat those that followed the snapshot`;
-  if (needsShares) return loss;
-  try {
-    const missing = await writeRetirementsBack(runtime, overflow);
-    await writeContainmentsBack(
-      runtime,
-      missing.flatMap(({ containment }) => containment ?? []),
-    );
-    if (missing.length === 0) return undefined;
-    return `the oldest ${missing.length} revocations of hosts and services did not apply during the restore, and apply again now; check the audit log for that period`;
-  } catch (error) {
-    if (error instanceof LockstepError) return loss;
-    throw error;
-  }
-}
-
 /** Returns the containments of the last restore that the state lacks. */
 export async function listUnwrittenContainments(runtime: CarryoverRuntime): Promise<readonly Containment[]> {
   const carried = runtime.carriedContainments;
   return carried === undefined
     ? []
-    : await filterYielding(listCarriedContainments(decodeCarried(carried)), (one) => isMissing(runtime, one));
+    : await filterYielding(decodeCarried(carried).containments, (one) => isMissing(runtime, one));
 }
 
 /**
@@ -117,7 +120,7 @@ export async function writeContainmentsBack(runtime: LogWriter, containments: re
     build: (part) => ({
       facts: part.flatMap((one) => {
         const scope = findContainmentScope(runtime, one);
-        return scope ? [toFactRecord(runtime, { ...one, type: 'containmentStarted', tenant: getTenantId(scope) })] : [];
+        return scope ? [toFactRecord(runtime, { ...one, type: 'containmentStarted' })] : [];
       }),
     }),
   });

@@ -16,11 +16,12 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { RecordReader } from '../../request/record-rules.ts';
 
-export const containmentFeature: Feature = {
+export const containmentFeature: Feature<{ readonly retirements: RetirementScanner }> = {
+  create: ({ runtime }) => ({ retirements: new RetirementScanner(runtime) }),
   records: [
     {
       mount: 'token',
-      afterRestore: ({ runtime }) => carryContainments(runtime),
+      afterRestore: ({ runtime, retirements }) => carryContainments(runtime, retirements),
       afterPromotion: selectBlock,
       afterNamespaceDeletion: buildContainmentPurgeFacts,
     },
@@ -28,10 +29,9 @@ export const containmentFeature: Feature = {
   routes: ({ runtime, use }) => [
     { mount: 'token', engine: containmentRoutes(runtime, use(inventoryFeature).flushMembers), isNamespaced: true },
   ],
-  leaderTasks: ({ runtime, consensus, use }) => {
+  leaderTasks: ({ runtime, consensus, use, retirements }) => {
     const { flushMembers } = use(inventoryFeature);
     const containments = new ContainmentScanner({ runtime, consensus, flushMembers });
-    const retirements = new RetirementScanner(runtime);
     const intervalMs = expirySweepIntervalMs;
     return [
       { name: 'the scan of containments', intervalMs, run: ({ signal }) => containments.run(signal) },

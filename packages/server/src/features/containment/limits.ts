@@ -1,19 +1,21 @@
 /**
  * Maximum blocks, items and retirements of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
  * namespace. A restore's log entry must hold the blocks of all containments, and items are outside the storage quotas. A retirement lasts
- * 32 days, so a cluster can replace 15,000 hosts a day.
+ * 32 days, so a host group of the root namespace can replace over 6,000 hosts a day.
  */
 export const containmentLimits = {
   blocks: { cluster: 20_000, tenant: 2_000 },
   items: { cluster: 1_000_000, tenant: 50_000 },
   retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
-/** Room for retirements that a new service must leave, so that a team cannot prevent the invitation of hosts. */
-export const retirementsReservedForHosts = 20_000;
-/** Room for about 25,000 retirements in a restore's log entry. With the containments, they must fit in `controlEntryBytesMax`. */
+/** The fraction that a tenant or team may use of the room that the others leave. None can therefore use all of it. */
+export const shareMax: number = 2 / 3;
+/** Room for about 20,000 retirements in a restore's log entry. With the containments, they must fit in `controlEntryBytesMax`. */
 export const carriedRetirementBytesMax: number = 1.25 * 1024 * 1024;
-/** Maximum retired principals that one scan serves. */
-export const retirementsPerScanMax = 10_000;
+/** The part of that room for a filter. Its false positive rate is 1e-14 with 50,000 principals, and 3e-4 with 500,000. */
+export const retirementFilterBytes: number = 1024 * 1024;
+/** Scans for retirements take at most this fraction of the leader's time. Unused time accumulates for `windowMs`. */
+export const retirementScanBudget = { fraction: 0.05, windowMs: 600_000 } as const;
 /** Maximum items that one scan lists for a containment. Each status request reads all of them. */
 export const itemsPerContainmentMax = 10_000;
 /** Maximum items that the leader keeps in memory during a restore. */

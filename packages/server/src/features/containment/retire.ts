@@ -1,4 +1,6 @@
 // Builds retirements. See "Retirements" in docs/design/containment.md.
+import { hash } from 'node:crypto';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   type Containment,
@@ -15,20 +17,24 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { getCallScope, getRoutingState, getTenantId } from '../../request/scope.ts';
-import { retirementsReservedForHosts } from './limits.ts';
+import { getCallScope, getRoutingState, getTenantId, listEnclosingTenants } from '../../request/scope.ts';
+import { findCallerScope } from './authority.ts';
 import { countRoom, toFactRecord } from './store.ts';
+
+/** The owner of a service, or the group of a host. */
+type Team = { readonly kind: 'owner' | 'host group'; readonly name: string };
 
 interface RetiredPrincipal extends Pick<PrincipalRetired, 'principal' | 'allowsLaterLinks'> {
   /** A log time before which the principal had no credential. */
   readonly createdMs: number;
+  readonly team: Team;
 }
 
 /** Builds the fact that revokes everything that derives from a principal of the call's namespace. */
 export function buildRetirement(
   runtime: StateReader,
   call: Call,
-  { principal, allowsLaterLinks, createdMs }: RetiredPrincipal,
+  { principal, allowsLaterLinks, createdMs, team }: RetiredPrincipal,
 ): FactRecord {
   const { releasedMs = 0 } = findRetirement(runtime.state(clusterMounts.token), principal) ?? {};
   return toFactRecord(call, {
@@ -36,20 +42,38 @@ export function buildRetirement(
     principal,
     allowsLaterLinks,
     tenant: getTenantId(call.namespace),
+    shares: listShares(call, team),
     retiredMs: Math.max(getLogTimeMs(call), releasedMs),
     expiresMs: findLatestTimeMs(call, createdMs) + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
     containment: undefined,
   });
 }
 
-/** Refuses a new host or service if its retirement would exceed the limit. A revocation itself is never refused. */
-export function requireRoomToRetire(runtime: StateReader, call: Call, kind: 'host' | 'service'): void {
-  const reserved = kind === 'host' ? 0 : retirementsReservedForHosts;
-  if (countRoom(runtime, 'retirements', getTenantId(call.namespace)) <= reserved)
-    throw new LockstepError(
-      'rate-limited',
-      `too many hosts and services were removed in the last ${retirementRetentionDays} days; add this one later`,
-    );
+/**
+ * Refuses a new host or service if its team has no room for its retirement. A revocation itself is never refused.
+ *
+ * @param reserved - The room that the team's existing hosts will need.
+ */
+export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): void {
+  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return;
+  const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
+  if (isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0) return;
+  throw new LockstepError(
+    'rate-limited',
+    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or use a token of the root namespace with sudo`,
+  );
+}
+
+/** A child namespace has a share, as have all host groups together, because their users can create further teams. */
+function listShares(call: Call, { kind, name }: Team): readonly string[] {
+  const scope = getCallScope(call);
+  const child = listEnclosingTenants(scope).slice(-2, -1);
+  const names = [
+    ...child,
+    ...(kind === 'owner' ? [] : [`${scope.id}/${kind}`]),
+    `${scope.id}/${kind}/${name.toLowerCase()}`,
+  ];
+  return names.map((one) => hash('sha256', one, 'base64url').slice(0, 10));
 }
 
 /** Returns the retirement that keeps a containment while its namespace does not exist. */
@@ -59,8 +83,8 @@ export function toRetirement(containment: Containment): PrincipalRetired {
 }
 
 /** Returns the part of a containment that a restore's log entry may hold. That entry is not encrypted. */
-export function omitNames({ key, principals, blockedMs, sparedUntilMs, kind }: Containment): Containment {
-  return { ...containmentCodec.initial, key, principals, blockedMs, sparedUntilMs, kind };
+export function omitNames({ key, principals, blockedMs, sparedUntilMs, kind, tenant }: Containment): Containment {
+  return { ...containmentCodec.initial, key, principals, blockedMs, sparedUntilMs, kind, tenant };
 }
 
 /** Returns the latest cluster time since the log time `sinceMs`. An SVID from before a rewind becomes valid at its date. */

@@ -9,14 +9,16 @@ import {
 import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { parsePrincipal } from '@lockstep/contract/provenance';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { recordInBatches } from '../../request/batches.ts';
 import { type Credential, isCa } from '../inventory/credentials.ts';
-import { writeCarriedRetirements } from './carried-retirements.ts';
-import { recordsPerBatchMax, rescanPauseFactor, retirementsPerScanMax } from './limits.ts';
+import { filterPrincipalPrefix, writeCarriedRetirements } from './carried-retirements.ts';
+import { recordsPerBatchMax, rescanPauseFactor, retirementScanBudget } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
 
@@ -28,19 +30,32 @@ export class RetirementScanner {
   readonly #runtime: Runtime;
   /** Monotonic time before which no scan starts. */
   #pausedUntilMs = 0;
+  /** Monotonic time up to which earlier scans have used the budget. */
+  #spentUntilMs = Number.NEGATIVE_INFINITY;
+  #isPaused = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
+  /** Starts no work until the result is disposed. */
+  pause(): Disposable {
+    this.#isPaused = true;
+    return {
+      [Symbol.dispose]: () => {
+        this.#isPaused = false;
+      },
+    };
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const runtime = this.#runtime;
     const startMs = performance.now();
-    if (startMs < this.#pausedUntilMs) return;
+    if (this.#isPaused) return;
     await writeCarriedRetirements(runtime);
     const store = getStore(runtime);
     const [pending, oldest] = [
-      await store.keys({ prefix: retiringPrefix, limit: retirementsPerScanMax }),
+      startMs < this.#pausedUntilMs ? [] : await store.keys({ prefix: retiringPrefix, limit: 1 }),
       await store.keys({ prefix: retirementExpiryPrefix, limit: recordsPerBatchMax }),
     ];
     const isExpired = (nowMs: number) => (key: string) => {
@@ -50,35 +65,50 @@ export class RetirementScanner {
     };
     if (pending.length === 0 && !oldest.some(isExpired(runtime.estimateNowMs(0)))) return;
     const call = { now: await runtime.confirmRead(startMs + requestDeadlineMs), signal };
+    await recordInBatches(runtime, oldest.filter(isExpired(call.now)), {
+      build: (keys) => ({ facts: [toFactRecord(runtime, { type: 'retirementsExpired', keys })] }),
+    });
+    if (pending.length === 0) return;
+    const scanStartMs = performance.now();
     try {
-      if (pending.length > 0) await this.#scan(call, pending);
-      await recordInBatches(runtime, oldest.filter(isExpired(call.now)), {
-        build: (keys) => ({ facts: [toFactRecord(runtime, { type: 'retirementsExpired', keys })] }),
-      });
+      await this.#scan(call);
     } finally {
-      this.#pausedUntilMs = performance.now() + rescanPauseFactor.min * (performance.now() - startMs);
+      const { fraction, windowMs } = retirementScanBudget;
+      const durationMs = performance.now() - scanStartMs;
+      this.#spentUntilMs = Math.max(this.#spentUntilMs, scanStartMs - windowMs) + durationMs / fraction;
+      this.#pausedUntilMs = Math.max(this.#spentUntilMs, performance.now() + rescanPauseFactor.min * durationMs);
     }
   }
 
-  async #scan(call: Pick<Call, 'now' | 'signal'>, keys: readonly string[]): Promise<void> {
+  /** Serves all unscanned retirements, so that those of one team do not wait for those of another. */
+  async #scan(call: Pick<Call, 'now' | 'signal'>): Promise<void> {
     const runtime = this.#runtime;
     const { restoredIndex } = runtime;
-    const retiring = new Set(keys.map((key) => parseRetirementKey(key).principal));
+    const retiring = new Map<string, string>();
+    let hasFilter = false;
+    for await (const key of scanKeys(getStore(runtime), retiringPrefix)) {
+      retiring.set(parseRetirementKey(key).principal, key);
+      hasFilter ||= isFilterKey(key);
+    }
     const findBlock = (principal: string): Block | undefined =>
-      retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
+      hasFilter || retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
       isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
     const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, match });
     // A restore may have brought back credentials that the scan had passed.
     if (runtime.restoredIndex !== restoredIndex) return;
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
-    const finished = isComplete ? keys.filter((key) => !failed.has(parseRetirementKey(key).principal)) : [];
+    const finished = await filterYielding(isComplete ? [...retiring.values()] : [], (key) =>
+      isFilterKey(key) ? failed.size === 0 : !failed.has(parseRetirementKey(key).principal),
+    );
     await recordInBatches(runtime, finished, {
       countMax: recordsPerBatchMax,
       build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', keys: part })] }),
     });
   }
 }
+
+const isFilterKey = (key: string): boolean => parseRetirementKey(key).principal.startsWith(filterPrincipalPrefix);
 
 /** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not a host's own leaf certificates. */
 function isRetired(credential: Credential, findBlock: (principal: string) => Block | undefined): boolean {

@@ -14,7 +14,9 @@ import { createHoldings } from '../inventory/holdings.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins } from './items.ts';
 import { gapsListedMax } from './limits.ts';
-import { getStore, listItems } from './store.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { readCarriedItemCount } from './carried-items.ts';
+import { countItems, getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 import { listUnscannedServices } from './suspension-monitor.ts';
 import { isPublished } from './certificate-items.ts';
@@ -22,6 +24,7 @@ import { isPublished } from './certificate-items.ts';
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
 
+type StatusReader = StateReader & Pick<Runtime, 'carriedContainments'>;
 type ListName = 'valid_elsewhere' | 'replace' | 'review';
 type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;
 type Page = { readonly offset: number; readonly limit: number };
@@ -86,7 +89,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
 };
 
 export async function readStatus(
-  runtime: EngineRunner,
+  runtime: EngineRunner & StatusReader,
   call: Call,
   containment: Containment,
   page: Page,
@@ -140,10 +143,13 @@ export async function readStatus(
 
 /** Returns a stored scan as pending if it does not cover the services, or with a problem if no scan will follow. */
 export async function checkScan(
-  runtime: StateReader,
+  runtime: StatusReader,
   containment: Containment,
-  scan: ContainmentScan,
+  stored: ContainmentScan,
 ): Promise<ContainmentScan> {
+  const lost = readCarriedItemCount(runtime, stored.key) - countItems(runtime, stored.key);
+  const loss = `A restore has lost items of the lists (${lost}). Find the principal's requests in the audit log.`;
+  const scan = lost > 0 ? { ...stored, problems: [...stored.problems, loss] } : stored;
   const names = await listUnscannedServices(runtime, containment);
   const hasRestarted = scan.isFinished && readScan(getStore(runtime), scan.key).scannedMs !== scan.scannedMs;
   if (names.length === 0 && !hasRestarted) return scan;

@@ -18,7 +18,7 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../request/scope.ts';
 import { placeItemPrefix } from '../../request/service-links.ts';
 import { getScanState } from '../inventory/credentials.ts';
-import { containmentLimits } from './limits.ts';
+import { containmentLimits, shareMax } from './limits.ts';
 
 /** Returns the token store, without tracking its reads. */
 export const getStore = (runtime: Pick<StateReader, 'state'>): ReadableState =>
@@ -63,14 +63,33 @@ export async function listItems(
   return items;
 }
 
-/** Returns how many more blocks, items or retirements a top-level namespace may store. Concurrent requests can exceed it slightly. */
+/** Returns the number of a containment's listed items, including closed ones. */
+export const countItems = (runtime: Pick<StateReader, 'state'>, key: string): number =>
+  readContainmentCounter(getStore(runtime), `items/${key}`);
+
+/**
+ * Returns how many more blocks, items or retirements a top-level namespace may store.
+ *
+ * @param shares - Nested parts of the namespace, outermost first. The result is then the room of the last.
+ */
 export function countRoom(
   runtime: Pick<StateReader, 'state'>,
   resource: keyof typeof containmentLimits,
   tenant: string,
+  shares: readonly string[] = [],
 ): number {
   const limits = containmentLimits[resource];
   const read = (owner: string): number => readContainmentCounter(getStore(runtime), `${resource}/${owner}`);
-  const shares = [limits.tenant - read(tenant), limits.cluster / 2 - read('*') + read(rootNamespace)];
-  return Math.max(0, Math.min(limits.cluster - read('*'), ...(tenant === rootNamespace ? [] : shares)));
+  const narrow = (room: number, owner: string): number => Math.ceil(shareMax * (room + read(owner))) - read(owner);
+  const half = limits.cluster / 2;
+  const ofTenants = read('*') - read(rootNamespace);
+  const free = limits.cluster - read(rootNamespace) - Math.min(half, ofTenants);
+  const room =
+    tenant === rootNamespace
+      ? free
+      : Math.min(limits.tenant - read(tenant), narrow(Math.min(free, half - ofTenants), tenant));
+  return Math.max(
+    0,
+    shares.reduce((outer, share) => narrow(outer, `${tenant}/${share}`), room),
+  );
 }

@@ -1,6 +1,6 @@
 import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { findHostAlias, readHost } from '@lockstep/auth/identity/hosts/records';
+import { countGroupHosts, findHostAlias, readHost } from '@lockstep/auth/identity/hosts/records';
 import { toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import { findEntityByName } from '@lockstep/auth/identity/read-identity';
@@ -9,6 +9,7 @@ import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { HostCredentials, HostInvitation } from '@lockstep/contract/service-reports';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Membership } from '@lockstep/core/raft/types';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
@@ -39,7 +40,8 @@ export async function inviteHost(
   const scope = getCallScope(call);
   const replaced = buildReplacement(runtime, call, options);
   requireRoomForWrapping(runtime, scope);
-  requireRoomToRetire(runtime, call, 'host');
+  const hosts = countGroupHosts(ignoreConflicts(call.state, 'hosts are invited concurrently'), group);
+  requireRoomToRetire(runtime, call, { kind: 'host group', name: group }, hosts);
   await requests.ensure();
   const mount = findMountByPath(runtime.state(scope.mounts.system), appRoleMount)?.view;
   assert(mount !== undefined, 'a host group has an AppRole mount');

@@ -89,10 +89,11 @@ export function requireUncontained(runtime: StateReader, name: string, principal
 /** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */
 export function buildRemoval(runtime: StateReader, call: Call, stored: StoredHost): Removal {
   const { principal = '', timeMs: createdMs = 0 } = stored.links.at(-1) ?? {};
+  const team = { kind: 'host group', name: stored.group } as const;
   return {
     facts: [{ type: 'hostRemoved', name: stored.name }, ...buildIdentityRemoval(call, stored)],
     parentFacts: [
-      buildRetirement(runtime, call, { principal, createdMs, allowsLaterLinks: false }),
+      buildRetirement(runtime, call, { principal, team, createdMs, allowsLaterLinks: false }),
       ...buildSecretIdDeletion(runtime, call, stored),
     ],
   };

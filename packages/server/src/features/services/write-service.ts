@@ -58,7 +58,7 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
-  if (before === undefined) requireRoomToRetire(runtime, call, 'service');
+  if (before === undefined) requireRoomToRetire(runtime, call, { kind: 'owner', name: definition.owner });
   const expansion = await expandIfAllowed(requests, service);
   const derived = await writeObjects(requests, { ...service, ...expansion }, before);
   await updateHostGroups(requests, service, expansion, before);
@@ -236,9 +236,10 @@ function buildRecord(
 const buildReply = ({ warnings }: NestedRequests, data: JsonObject): Decision<ServiceFact>['reply'] =>
   warnings.length === 0 ? { data } : { data, warnings };
 
-function buildRevocation(runtime: Runtime, call: Call, { name, createdMs }: ServiceRecord): FactRecord {
+function buildRevocation(runtime: Runtime, call: Call, { name, createdMs, definition }: StoredService): FactRecord {
   const principal = deriveServicePrincipal(call.namespace.id, name);
-  return buildRetirement(runtime, call, { principal, createdMs, allowsLaterLinks: true });
+  const team = { kind: 'owner', name: definition.owner } as const;
+  return buildRetirement(runtime, call, { principal, team, createdMs, allowsLaterLinks: true });
 }
 
 const buildEvent = (action: 'write' | 'delete', name: string): EngineEvent => ({

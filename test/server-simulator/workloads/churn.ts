@@ -1,0 +1,56 @@
+// Restores with more retirements than the log entry can list. The invariants about revocations must still hold.
+import { principalRetiredCodec } from '@lockstep/auth/token/facts.generated';
+import { toFactRecord } from '@lockstep/server/features/containment/store';
+import type { Response } from '../client.ts';
+import { getContext } from '../cluster.ts';
+import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
+import { retry } from '../operator.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Workload } from '../workload.ts';
+import { inRoot, pickRecent, RequestFailure, type World } from '../world.ts';
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    await addRetirements(world);
+    let snapshots: readonly Response[] = [];
+    return {
+      eachRound: {
+        save: async () => {
+          snapshots = [await retry(() => world.read(snapshotPath, {}, inRoot))];
+        },
+      },
+      betweenRounds: { interruptRestore: (random) => interruptRestore(world, pickRecent(random, snapshots)) },
+    };
+  },
+};
+
+/** Records the facts directly, because 20,000 removals would take too long. Each has its own team, so the filter gets those of other workloads. */
+async function addRetirements({ cluster }: World): Promise<void> {
+  const { runtime } = getContext(cluster.leader) ?? {};
+  if (runtime === undefined) return;
+  const common = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant: 'root' } as const;
+  const facts = Array.from({ length: 350 }, (_, at) =>
+    toFactRecord(runtime, {
+      ...common,
+      principal: `:s:${at}`.padEnd(2_000, '-'),
+      shares: [`${at}`.padEnd(2_000, '-')],
+    }),
+  );
+  await cluster.leader?.process?.enter(() => runtime.recordFacts({ facts, expects: [] }));
+}
+
+/** The leader crashes as soon as it has installed the snapshot. */
+async function interruptRestore(world: World, snapshot: Response): Promise<void> {
+  const { cluster } = world;
+  const { leader } = cluster;
+  if (leader === undefined) throw new RequestFailure('there is no leader');
+  const readIndex = () => getContext(leader)?.runtime.restoredIndex;
+  const before = readIndex();
+  const restore = restoreSnapshot(world, snapshot).catch((error: unknown) => {
+    if (!(error instanceof RequestFailure)) throw error;
+  });
+  for (let waitedMs = 0; waitedMs < 5_000 && readIndex() === before; waitedMs++) await sleep(1);
+  cluster.crash(leader);
+  await sleep(100);
+  await Promise.all([cluster.start(leader), restore]);
+}
