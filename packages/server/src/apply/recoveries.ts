@@ -2,9 +2,10 @@ import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { recoveryHistoryEntriesMax } from '../limits.ts';
+import { writeCarriedEpochs } from './last-rollback.ts';
 
 /**
  * Appends a forced recovery to the recovery history in the replicated state, so that it is still known after log
@@ -24,8 +25,9 @@ export function captureRecoveries(state: StateDb): Uint8Array | undefined {
 /** Replaces the snapshot's history with the cluster's, if `writer` belongs to the first entry after a restore. */
 export function writeCarriedRecoveries(state: StateDb, writer: LogEntryWriteBuffer): void {
   const carried = getUnwrittenRecoveries(state);
-  if (carried !== undefined)
-    writer.mount(rootNamespaceMounts.system).put(recoveryHistoryStorageKey, Buffer.from(carried));
+  if (carried === undefined) return;
+  writer.mount(rootNamespaceMounts.system).put(recoveryHistoryStorageKey, Buffer.from(carried));
+  writeCarriedEpochs(writer.mount(internalMountId), carried);
 }
 
 function getUnwrittenRecoveries({ restored, appliedIndex }: StateDb): Uint8Array | undefined {
