@@ -119,6 +119,8 @@ export const jobScanIntervalMs = 1_000;
 export const jobDeadlineMs = 60_000;
 /** Maximum backoff for a failed job. The delay starts at one second and doubles. */
 export const jobRetryMsMax: number = 5 * 60_000;
+/** Maximum backoff for a job that lost a conflict. With a long one, the retry can meet the same periodic job each time. */
+export const jobConflictRetryMsMax = 2_000;
 /** Size of a timer's facts that counts as one more request toward its namespace's rate quota. */
 export const timerBytesPerRequest = 4_096;
 /** Period whose share of the rate quota a namespace's timers may use at once. */

@@ -11,11 +11,6 @@ type Taint = Response & { readonly ca: X509Certificate };
 const mounts = ['ca-sub', 'ca-root'];
 const issuance = ['ca-sub/issue/web', { common_name: 'w.a.test' }] as const;
 const delegation = { mount: 'ca-sub', common_name: 'sub', max_ttl: '3h', permitted_dns_domains: 'a.test' };
-/**
- * Less than the minute after which a root polls its late reporters. A longer skip makes that poll due with each retry of
- * the intermediate's timer, and the two conflict each time. Without skips, the retry runs alone a second later.
- */
-const retryMs = 40_000;
 
 export const workload: Workload = {
   setUp: async (world, choices) => {
@@ -58,7 +53,7 @@ export const workload: Workload = {
         for (const skipMs of [0, 100 * minuteMs]) {
           if (skipMs > 0) await world.settle(skipMs);
           let problem: Parameters<World['fail']> | undefined;
-          await world.eventually(async () => (problem = await findProblem(world, taints)) === undefined, retryMs);
+          await world.eventually(async () => (problem = await findProblem(world, taints)) === undefined, minuteMs);
           if (problem !== undefined) return fail(...problem);
         }
       },

@@ -11,7 +11,7 @@ import {
   jobDeferredCodec,
 } from '../../apply/facts.generated.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
-import { jobErrorLengthMax, jobRetryMsMax } from '../../limits.ts';
+import { jobConflictRetryMsMax, jobErrorLengthMax, jobRetryMsMax } from '../../limits.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
 
 type Versioned = Pick<LogWriter, 'factVersion'>;
@@ -43,9 +43,10 @@ export function readFailures(
 /** Adds a failure to the record, and doubles the delay before the next attempt. */
 export function addFailure(before: JobDeferred, error: unknown, nowMs: number): JobDeferred {
   const cause = error instanceof LockstepError ? error.message : 'internal error: see the log';
+  const isConflict = error instanceof LockstepError && error.code === 'contended';
   return {
     ...before,
-    atMs: nowMs + computeBackoffMs(before.attempts, 1_000, jobRetryMsMax),
+    atMs: nowMs + computeBackoffMs(before.attempts, 1_000, isConflict ? jobConflictRetryMsMax : jobRetryMsMax),
     attempts: before.attempts + 1,
     cause: cause.slice(0, jobErrorLengthMax),
   };
