@@ -90,7 +90,8 @@ function refusalHint(
     return "On a node's machine, compare the clocks with lockstep time accept -f CLUSTER_FILE -dry-run. It needs no token; see docs/operations/clock.md.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
-  if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
+  if (code === 'not-initialized')
+    return 'Initialize a new cluster once: lockstep init. Do not initialize a node that joins a cluster.';
   if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
   if (code === 'disk-full') return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
   if (code === 'outcome-unknown') return unknownOutcomeHint;

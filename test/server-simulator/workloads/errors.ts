@@ -17,6 +17,7 @@ export const workload: Workload = {
       const isHealthy = findLastFaultMs() < sentMs && listRollbacks(response).length === 0;
       if (code === 'internal' || (code === 'contended' && isHealthy && !expectedConflicts.test(message)))
         fail(`error/${code}`, `${operation} ${path}: ${message}`);
+      if (message.includes('run lockstep init')) fail('error/asks-for-init', `${operation} ${path}`);
     });
     cluster.events.on('log', (line) => {
       const { level, event } = JSON.parse(line);

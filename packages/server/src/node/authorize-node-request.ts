@@ -13,7 +13,7 @@ import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
 import { requireAllowedByPolicy } from '../request/pipeline/3-admit/require-allowed.ts';
 import { type MaybeScopedRequest, requireAvailableScope, rootScope } from '../request/scope.ts';
 import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/pipeline/4-commit/token-uses.ts';
-import type { NodeContext } from './node-context.ts';
+import { type NodeContext, requireInitialized } from './node-context.ts';
 
 type Match = RouteMatch<NodeRouteDescription>;
 
@@ -113,8 +113,7 @@ async function authorizeGenerateRoot(
       'denied',
       'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false, or run lockstep break-glass if the cluster has no key shares',
     );
-  if (!sealController.isInitialized)
-    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
+  requireInitialized(node);
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   if (request.operation === 'read') return undefined;
   const milliRate = generateRootRequestsPerMinute * 1_000;

@@ -72,10 +72,20 @@ export function requireNodeCanServeReads(
   if (isExcludedFromCluster(membershipStatus)) throw createExcludedNodeError(membershipStatus);
   const corruption = node.stateCorruption();
   if (corruption !== undefined) throw createCorruptStateError(corruption);
-  if (!node.sealController.isInitialized)
-    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
+  requireInitialized(node);
   // Clients match this exact Vault message.
   if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+}
+
+/** Throws `not-initialized` unless the node has the cluster's seal configuration. */
+export function requireInitialized(node: Pick<NodeContext, 'consensus' | 'sealController'>): void {
+  if (node.sealController.isInitialized) return;
+  throw new LockstepError(
+    'not-initialized',
+    node.consensus.membershipStatus() === 'joining'
+      ? 'this node is still joining its cluster: try again shortly, or use another node'
+      : 'the cluster is not initialized yet: run lockstep init first',
+  );
 }
 
 /** Returns the condition that HTTP and gRPC health checks report. Only an `active` or `standby` node is ready. */

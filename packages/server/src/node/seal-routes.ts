@@ -16,7 +16,7 @@ import { shamirSealType } from '@lockstep/seal/seal-configuration';
 import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../request/node-route.ts';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { initializeNode } from './initialize-node.ts';
-import { getClusterName, type NodeContext } from './node-context.ts';
+import { getClusterName, type NodeContext, requireInitialized } from './node-context.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { lastUseFlushTimeoutMs } from '../apply/inventory/limits.ts';
 import { unsealTimeoutMs } from '../limits.ts';
@@ -156,8 +156,7 @@ async function unseal(
       'migrate',
       'can not be given: unseal the nodes, then change their seals by lockstep seal add and remove',
     );
-  if (!sealController.isInitialized)
-    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
+  requireInitialized(node);
   if (values.reset) sealController.resetProgress();
   else if (values.key !== '') sealController.submitShare(values.key);
   else if (sealController.autoSeals.length > 0) {
