@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { encodeText, createMembership, TestCluster } from './test-cluster.fixture.ts';
+import { createLogEntries, encodeText, createMembership, TestCluster } from './test-cluster.fixture.ts';
 import type { Membership, MembershipChange, MembershipStep } from './types.ts';
 
 const change = (transition: MembershipChange['transition'], ...steps: readonly MembershipStep[]): MembershipChange => ({
@@ -421,6 +421,20 @@ describe('a campaign', () => {
     cluster.tick(100);
     expect(cluster.raft(2).role).toBe('leader');
     expect(leader.values).toEqual(['last']);
+  });
+
+  test.each([
+    ['adopts', [1, 1, 2, 3], 3],
+    ['ignores', [1, 1, 1, 1], 1],
+    ['ignores', [1, 1], 1],
+  ])('%s the shared commit index 3 of term 2 if its log has the terms %j', (_, terms, commit) => {
+    const hardState = { term: Term(3), vote: NodeId(3), commit: LogIndex(1) };
+    const cluster = new TestCluster([1, 2, 3], { log: createLogEntries(...terms), hardState });
+    const hint = { rejected: true, commit: LogIndex(3), commitTerm: Term(2) };
+    cluster.raft(2).step({ type: 'pre-vote-reply', from: NodeId(1), to: NodeId(2), term: Term(3), ...hint });
+    cluster.settle();
+    expect(cluster.node(2).disk.hardState).toEqual({ ...hardState, commit });
+    expect(cluster.sent).toEqual([]);
   });
 
   test('ignores a commit index whose entry is not in the local log', () => {
