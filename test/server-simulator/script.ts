@@ -101,7 +101,8 @@ async function runRequest(
     if (isDurable(world, { ...response, sentMs })) world.fail(`rule/${type}`, `${line}: ${actual}`);
     throw new RequestFailure(line);
   };
-  if (isAccepted(response) === line.startsWith('!'))
+  // A misspelled path must not count as a rejection.
+  if (isAccepted(response) === line.startsWith('!') || response.errors?.[0]?.startsWith('unsupported path') === true)
     fail(`${response.status} ${response.errors?.join() ?? 'accepted'}`);
   const received = new Map(listFields({ ...Object(response.data), lease_id: response.lease_id || undefined }));
   for (const result of results?.split(' ') ?? []) {

@@ -29,7 +29,9 @@ export async function search(options: SearchOptions): Promise<boolean> {
     print(formatCoverage('kinds of fact', reachedFacts));
   }
   const gaps = [...listFailingOperations(steps), ...(options.requiresCoverage ? listUnexplainedFacts() : [])];
-  for (const gap of gaps) print(options.requiresCoverage ? `FAILED  ${gap}` : gap);
+  // A replay has too few steps for each operation to succeed.
+  if (seeds > 1 || options.requiresCoverage)
+    for (const gap of gaps) print(options.requiresCoverage ? `FAILED  ${gap}` : gap);
   for (const [name, found] of seedsByViolation) {
     print(`${isKnown(name) ? 'known' : 'FAILED'}  ${name}, in ${found.length} seeds: ${found.slice(0, 10).join()}`);
     print(`        ${options.command} --seeds ${found[0]} --shrink ${name}`);

@@ -25,6 +25,9 @@ const rows: readonly Row[] = [
   ['oidc-code-works-twice', 'oidc-provider', 'wrongly-allowed/oidc-code/used-up', '/token-route.ts', 'if (isRedeemed(grant))', 'if (false)'],
   ['pkce-ignored', 'oidc-provider', 'wrongly-allowed/oidc/code_verifier', '/token-route.ts', 'hashCredential(verifier) !== grant.verifierHash', 'false'],
   ['setting-not-reset', 'auth-settings', 'lost-write/auth-settings', '/role-settings.ts', '[names[0]]: getDefaultValue(names[0]),', ''],
+  ['bind-password-returned', 'auth-settings', 'password-revealed', '/ldap/config.ts', 'binddn: config.bindDn', 'binddn: config.bindPassword'],
+  ['introspection-ignores-audience', 'oidc-keys', 'jwt/introspection', '/oidc/token-routes.ts', "input.client_id === ''", 'true'],
+  ['token-lacks-default-policy', 'tokens', 'token-policies', '/token-policies.ts', '!request.wantsDefault', 'true'],
 ];
 
 export const mutants: readonly ServerMutant[] = [

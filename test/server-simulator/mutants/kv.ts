@@ -13,4 +13,12 @@ export const mutants: readonly ServerMutant[] = [
       },
     ],
   },
+  {
+    name: 'handler-has-bug',
+    invariant: 'error/internal',
+    workloads: ['kv'],
+    patches: [
+      { module: '/engine-kv/src/replies.ts', from: 'version.deletionMs === 0', to: 'version.deletion.ms === 0' },
+    ],
+  },
 ];

@@ -21,4 +21,12 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['namespaces'],
     patches: [{ module: '/namespace-usage.ts', from: '...(readNamespace(state, id)?.ancestorIds ?? []), ', to: '' }],
   },
+  {
+    name: 'parent-deleted-first',
+    invariant: 'tenant/deleted-with-children',
+    workloads: ['namespaces'],
+    patches: [
+      { module: '/namespaces/deletion.ts', from: 'call.state.get(childNameCountKey(id)) !== undefined', to: 'false' },
+    ],
+  },
 ];

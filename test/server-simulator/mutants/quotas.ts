@@ -13,4 +13,16 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['quotas'],
     patches: [{ module: '/token/apply.ts', from: 'state.put(countedTokenKey(id), Buffer.from(key));', to: '' }],
   },
+  {
+    name: 'rate-not-limited',
+    invariant: 'quota/rate',
+    workloads: ['quotas'],
+    patches: [
+      {
+        module: '/pipeline/handle-request.ts',
+        from: 'chargeRateLimitQuota(runtime, request, context.now, resolution);',
+        to: '',
+      },
+    ],
+  },
 ];

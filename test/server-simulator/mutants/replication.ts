@@ -52,4 +52,10 @@ export const mutants: readonly ServerMutant[] = [
       { module: '/standby/await-standby.ts', from: 'if (regions.length === 0) return reply;', to: 'return reply;' },
     ],
   },
+  {
+    name: 'joining-node-asks-for-init',
+    invariant: 'error/asks-for-init',
+    workloads: ['kv'],
+    patches: [{ module: '/node-context.ts', from: "=== 'joining'", to: "=== ''" }],
+  },
 ];

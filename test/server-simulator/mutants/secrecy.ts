@@ -40,4 +40,16 @@ export const mutants: readonly ServerMutant[] = [
       },
     ],
   },
+  {
+    name: 'error-quotes-secret',
+    invariant: 'secret-exposed/error',
+    workloads: ['kv'],
+    patches: [
+      {
+        module: '/engine-kv/src/write-secret.ts',
+        from: 'mergePatch(before.data, patch));',
+        to: "$& throw new LockstepError('invalid-input', JSON.stringify(patch));",
+      },
+    ],
+  },
 ];

@@ -46,7 +46,7 @@ export const workload: Workload = {
       // The next write repairs a wrong timer, so `check` alone misses most of them.
       watch: ({ runtime }) => {
         for (const name of names) {
-          const dueMs = findSigningKey({ state: runtime.state(mount) }, name)?.nextRotationMs ?? 0;
+          const dueMs = findSigningKey({ state: runtime.state(mount) }, name)?.nextRotationMs ?? Infinity;
           const timerMs = getJobRunTime(runtime.state(internalMountId), { mount, key: oidcSigningKeyStorageKey(name) });
           if ((timerMs ?? 0) < dueMs) fail(`oidc-timer/${timerMs === undefined ? 'lost' : 'early'}`, name);
         }

@@ -61,7 +61,8 @@ export const workload: Workload = {
       check: () => Promise.all(passwords.filter((otp) => used.has(otp)).map(usePassword)),
       finish: async () => {
         const guesses = Array.from({ length: 6 }, () => call('write', 'totp/code/guessed', { code: 'abcdefgh' }));
-        if ((await Promise.all(guesses)).every(({ ok }) => ok)) fail('totp-lockout');
+        const { length } = (await Promise.all(guesses)).filter(({ ok }) => ok);
+        if (length === 0 || length === guesses.length) fail('totp-lockout', `${length} guesses were checked`);
         await Promise.all([ssh.finish(), totp.finish(), remove('sys/mounts/ssh'), remove('sys/mounts/totp')]);
       },
     };

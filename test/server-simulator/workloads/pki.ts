@@ -140,10 +140,9 @@ async function verifyStatus(world: World, ca: X509Certificate, leaf: Leaf): Prom
   ]);
   if (!isCurrent()) return;
   if (!isAccepted(stored)) world.fail('lost-write/certificate', serial_number);
-  // The status follows the serial number, and the tag [1] means revoked (RFC 6960, section 4.2.1).
-  const isRevoked = ocsp.body[ocsp.body.indexOf(serial) + serial.length] === 0xa1;
-  if (!leaf.revoked.listPossible(ocsp).includes(isRevoked))
-    world.fail('certificate/ocsp', `${serial_number} ${isRevoked}`);
+  // The status follows the serial number, with the tag [0] for good and [1] for revoked (RFC 6960, section 4.2.1).
+  const hasStatus = (isRevoked: boolean) => ocsp.body.includes(Buffer.of(...serial, isRevoked ? 0xa1 : 0x80));
+  if (!leaf.revoked.listPossible(ocsp).some(hasStatus)) world.fail('certificate/ocsp', serial_number);
   if (!leaf.revoked.listPossible(crl).includes(crl.body.includes(serial))) world.fail('certificate/crl', serial_number);
 }
 
