@@ -28,6 +28,8 @@ const rows: readonly Row[] = [
   ['bind-password-returned', 'auth-settings', 'password-revealed', '/ldap/config.ts', 'binddn: config.bindDn', 'binddn: config.bindPassword'],
   ['introspection-ignores-audience', 'oidc-keys', 'jwt/introspection', '/oidc/token-routes.ts', "input.client_id === ''", 'true'],
   ['token-lacks-default-policy', 'tokens', 'token-policies', '/token-policies.ts', '!request.wantsDefault', 'true'],
+  ['wrapping-loses-values', 'wrapping', 'wrapping/wrong-value', '/wrapping-routes.ts', 'data: fields.values', 'data: { value: 1 }'],
+  ['lookup-returns-values', 'wrapping', 'wrapping/value-revealed', '/wrapping-routes.ts', 'creation_ttl: found.ttlSeconds,', '$& ...unwrap(response).reply,'],
 ];
 
 export const mutants: readonly ServerMutant[] = [

@@ -54,10 +54,16 @@ const rows = [
     'count < failedAttemptsBeforeLockout', 'true'],
   ['connection-allows-any-role', 'database/disallowed-role', 'database', '/find-connection.ts',
     '!allowsRole(found, role.name)', 'false'],
-  ['restore-forgets-epochs', 'database/account-outlives-lease', 'database', '/last-rollback.ts',
+  ['restore-forgets-epochs', 'database/final-accounts', 'database', '/last-rollback.ts',
     'if (recoveries === undefined) return', 'return'],
   ['any-workload-minted', 'svid/minted', 'spiffe', '/workload-names.ts',
     'matchesGlob(pattern, path)', 'true'],
+  ['lease-renewal-ignores-maximum', 'database/exceeds-max-ttl', 'database', '/contract/src/ttl.ts',
+    'explicitMaxTtlSeconds - ageSeconds', 'Infinity'],
+  ['other-static-password-stored', 'database/wrong-password', 'database', '/engine-database/src/apply.ts',
+    'current: { ...next,', 'current: { ...next, secret: next.secret.slice(1),'],
+  ['delegation-loses-constraint', 'ca-rotation/invalid-chain', 'ca-rotation', '/rotation/delegations.ts',
+    '...values,\n    accessor,', '$& permitted_dns_domains: [],'],
 ] as const;
 
 export const mutants: readonly ServerMutant[] = rows.map(([name, invariant, workload, module, from, to]) => {

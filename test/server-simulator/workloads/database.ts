@@ -51,6 +51,7 @@ export const workload: Workload = {
       ['static-roles/app', { rotation_period: '20m' }],
       ['config/pg', { rotation_schedule: '0 */3 * * *', rotation_window: '1h' }],
     ];
+    const pending = createAccountsAfterRollbacks(world);
     let checkedRollbacks = 0;
     return {
       operations: {
@@ -63,6 +64,7 @@ export const workload: Workload = {
       },
       eachRound: { runScript: scripts.run },
       check: async () => {
+        await Promise.all(pending);
         // A restore brings back old passwords, which the operator must replace.
         if (world.rollbacks.slice(checkedRollbacks).some(({ kind }) => kind === 'restore'))
           await world.eventually(() => replacePasswords(world, database));
@@ -87,6 +89,15 @@ export const workload: Workload = {
     };
   },
 };
+
+/** Few random steps run between a promotion and the next restore, which must not lose track of the new epoch's accounts. */
+function createAccountsAfterRollbacks({ events, call }: World): readonly Promise<Response>[] {
+  const pending: Promise<Response>[] = [];
+  events.on('response', ({ path, machine }, { ok }) => {
+    if (ok && path === 'sys/leases/resume') pending.push(call('read', 'db/creds/600', {}, { machine }));
+  });
+  return pending;
+}
 
 async function configure({ write }: World): Promise<void> {
   await write('sys/mounts/db', { type: 'database' });
