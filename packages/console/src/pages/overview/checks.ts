@@ -89,7 +89,7 @@ async function checkNodes(request: Requester): Promise<Finding> {
     return isCaughtUp === true ? [] : [`${asString(name)} has not caught up`];
   });
   const summary = `${members.length - details.length} of ${formatCount(members.length, 'node')} healthy`;
-  return { needsAttention: details.length > 0, summary, details: [...warnings, ...details] };
+  return { needsAttention: details.length > 0, summary, details };
 }
 
 interface Authority {
@@ -193,7 +193,7 @@ async function checkLeases(request: Requester): Promise<Finding> {
     };
   const summary =
     details.length === 0 ? 'No lease is stuck' : `${formatCount(details.length, 'lease')} could not be revoked`;
-  return { needsAttention: details.length > 0, summary, details };
+  return { needsAttention: details.length > 0, summary, details: [...warnings, ...details] };
 }
 
 async function checkLogins(request: Requester, nowMs: number): Promise<Finding> {
