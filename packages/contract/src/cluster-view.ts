@@ -33,6 +33,8 @@ export interface ClusterView {
    * @returns Base64, or undefined in `tryEngine`.
    */
   readonly signProvenance: (links: readonly Link[], binding: ProvenanceBinding) => string | undefined;
+  /** Returns the links in a JWT's claims, or none unless this cluster signed them for that JWT. */
+  readonly readProvenance: (claims: unknown) => readonly Link[];
   /**
    * Returns a key of `sys/external-keys` in the call's namespace, without contacting its HSM or KMS. The decision depends on
    * the key and its grant being unchanged. An operator can point a reference at another key, so compare the public key.

@@ -22,7 +22,7 @@ export type ContainRequest = ContainmentSelector & {
    */
   readonly since?: string;
   readonly reason?: string;
-  /** Allows a containment that blocks the request's own token. */
+  /** Allows a containment that blocks the request's own token, or of an unknown `token:`, `accessor:` or `secret-id:`. */
   readonly force?: boolean;
 };
 
@@ -90,7 +90,7 @@ export type RemainingItem = {
     | ('x509-svid' | 'jwt-svid' | 'certificate' | 'ssh-certificate' | 'identity-token' | 'aws-session' | 'id-token')
     | ('revoked-certificate' | 'ca-certificate' | 'imported-certificate' | 'lease')
     | ('secret' | 'static-account' | 'key' | 'login')
-    | ('service' | 'change');
+    | ('service' | 'entity' | 'change');
   readonly namespace: string;
   /** The API path. One that ends in `*` stands for many. */
   readonly path: string;

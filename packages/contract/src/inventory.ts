@@ -39,7 +39,7 @@ export interface ObjectType {
 
 /** A stored secret that a route discloses, or a credential that it issues and that Lockstep cannot revoke. */
 export interface Exposure {
-  readonly kind: Exclude<RemainingItem['kind'], 'login' | 'service' | 'change'>;
+  readonly kind: Exclude<RemainingItem['kind'], 'login' | 'service' | 'entity' | 'change'>;
   /** The path parameter that names the secret or role. */
   readonly field: string;
   /** The storage prefix of these names. */
@@ -77,7 +77,12 @@ export interface EngineInventory {
   readonly findRevision?: (state: ReadableState, name: string) => string | undefined;
   /** Reports whether the secret with `revision` is no longer valid. By default, any other revision shows that. */
   readonly isReplaced?: (state: ReadableState, name: string, revision: string) => boolean;
-  /** Returns why the credential behind an alias may also log in under another alias, or undefined if it cannot. */
+  /**
+   * Names the external credential of a login, in the same way at every role and mount. A containment finds the credential's
+   * other entities by it. Returns an empty string if the credential has no stable name.
+   */
+  readonly findSubject?: (login: { readonly payload: Uint8Array; readonly alias: string }) => string;
+  /** Returns why the credential of an alias without a recorded subject may have another alias, or undefined if it cannot. */
   readonly explainOtherAliases?: (
     state: ReadableState,
     alias: string,

@@ -190,9 +190,10 @@ export type EnrolledHost = {
   readonly entity_id: string;
   /**
    * A `silent` host has not reported for 12 minutes, and none of its services counts as ready. A `revoked` host has lost its
-   * secret ID. It must be removed and invited again. A `disabled` host has a disabled entity.
+   * secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. Someone has logged in with the
+   * invitation of an `unreported` host, but has not completed the enrollment. That login ends with the invitation.
    */
-  readonly state: 'invited' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
+  readonly state: 'invited' | 'unreported' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
   readonly agent_version: string;
   /** Exact to 5 minutes. */
   readonly last_contact_time: string | null;

@@ -139,6 +139,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time' | 'getExternalKe
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
   findTrustBundle: () => Promise.resolve(undefined),
   signProvenance: () => undefined,
+  readProvenance: () => [],
   isContained: () => false,
   satisfiesMfa: () => true,
   listServiceLinks: () => [],

@@ -103,6 +103,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
   route.harmless({
     operation: 'read',
     path: 'subkeys/:path*',
+    uses: disclosesSecret('data/').uses,
     summary: 'Read the structure of a secret without its values',
     fields: {
       path: pathField,

@@ -171,12 +171,12 @@ test("lists credentials that cannot be revoked, each for its role's maximum TTL"
   expect(await root.ask('identity/oidc/introspect', { token }, 'active')).toBe(false);
 });
 
-test('lists what a token without an entity could read, once it has created another token', async () => {
+test('lists what the batch token of a token without an entity has read', async () => {
   await putSecret('hidden');
   const leaked = await root.obtain('auth/token/create', { policies: 'all', display_name: 'leaked' });
   await (await leaked.obtain('auth/token/create', { type: 'batch', display_name: 'other' })).ask('secret/data/hidden');
   const { replace, evidence } = await root.contain(leaked.token);
-  expect([evidence.is_complete, listPaths(replace)]).toEqual([false, expect.arrayContaining(['secret/data/hidden'])]);
+  expect([evidence.is_complete, listPaths(replace)]).toEqual([true, ['secret/data/hidden']]);
 });
 
 test('offboarding spares what a person handed over, and a later containment can widen it', async () => {

@@ -103,9 +103,9 @@ describe('routes that return a credential', () => {
 
   // A final slash marks a merged use. No mount has the first four paths, as if they were forwarded.
   test.each([
-    ['read', true, 'legacy/data/key system/key auth/legacy/role/a/role-id legacy/ sys/audit'],
+    ['read', true, 'legacy/data/key system/key auth/legacy/role/a/role-id legacy/ sys/audit cubbyhole/key cubbyhole/'],
     ['read', true, 'sys/storage/raft/snapshot sys/rekey/backup sys/ secret/ secret/old transit/export/hmac-key/a/1'],
-    ['read', false, 'sys/mounts auth/token/lookup-self cubbyhole/key cubbyhole/ transit/export/public-key/a'],
+    ['read', false, 'sys/mounts auth/token/lookup-self transit/export/public-key/a'],
     ['update', true, 'secret/data/a transit/ auth/token/ auth/token/revoke sys/leases/revoke/database/creds/a/'],
     [
       'update',

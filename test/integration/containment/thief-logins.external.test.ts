@@ -2,7 +2,7 @@
 import { CreateRoleCommand, IAMClient } from '@aws-sdk/client-iam';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { redirectUri } from '@lockstep/auth/jwt/provider.fixture';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vitest';
 import { homeAccount } from '../../support/aws-accounts.fixture.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client } from './fleet.fixture.ts';
@@ -37,6 +37,8 @@ afterAll(() => resources.disposeAsync());
 async function mount(type: string, objects: { readonly [path: string]: JsonFields }): Promise<string> {
   const path = `auth/${type}-${++mountCount}/`;
   await root.ask(`sys/${path.slice(0, -1)}`, { type });
+  // The tests share their credentials, so a containment would list the entities of earlier tests.
+  onTestFinished(async () => void (await root.ask(`sys/${path.slice(0, -1)}`, 'DELETE')));
   await writeAll(site.node, path, objects);
   return path;
 }
@@ -48,14 +50,12 @@ interface Theft {
   readonly others: { readonly [name: string]: PendingLogin };
   /** The names whose tokens work after the containment. */
   readonly survivors: readonly string[];
-  /** Whether the mount's settings allow a second entity, which the status must report. */
-  readonly isReported: boolean;
-  /** Changes the settings so that they allow none. The existing tokens keep working. */
+  /** Changes the settings so that they allow no second entity. The existing tokens keep working. */
   readonly restrict?: () => Promise<unknown>;
 }
 
 /** Contains the known login and dismisses it, as an operator does who has disabled it at its provider. */
-async function expectContained({ known, others, survivors, isReported, restrict }: Theft): Promise<void> {
+async function expectContained({ known, others, survivors, restrict }: Theft): Promise<void> {
   const tokens: (readonly [name: string, token: string])[] = [];
   const logIn = async (): Promise<void> => {
     for (const [name, login] of Object.entries(others))
@@ -73,14 +73,14 @@ async function expectContained({ known, others, survivors, isReported, restrict 
   const observe = async (): Promise<object> => {
     const working = new Set<string>();
     for (const [name, token] of tokens) if (await root.with({ token }).works()) working.add(name);
-    const { is_resolved, evidence } = await root.readStatus(containment.id);
-    return { survivors: [...working], is_resolved, problems: evidence.problems };
+    const { is_resolved, evidence, review } = await root.readStatus(containment.id);
+    return { survivors: [...working], is_resolved, problems: evidence.problems, entities: review.total };
   };
-  const problems = isReported ? [expect.stringContaining('as another entity')] : [];
-  expect(await observe()).toEqual({ survivors, is_resolved: !isReported, problems });
+  const expected = { survivors, is_resolved: survivors.length === 0, problems: [], entities: survivors.length };
+  expect(await observe()).toEqual(expected);
   if (survivors.length === 0) return;
   await restrict?.();
-  expect(await observe(), 'after the mount is restricted').toEqual({ survivors, is_resolved: false, problems });
+  expect(await observe(), 'after the mount is restricted').toEqual(expected);
 }
 
 describe('LDAP', () => {
@@ -118,7 +118,6 @@ describe('LDAP', () => {
       known: logInAs('kim ross'),
       others: Object.fromEntries(names.map((name) => [name, logInAs(name)])),
       survivors,
-      isReported: 'username_as_alias' in config,
       restrict: () => root.ask(`${path}config`, { username_as_alias: false }),
     });
   });
@@ -155,7 +154,6 @@ test.for<[alias: string, arnOfOtherRole: string, survivors: readonly string[]]>(
     known: logInAs('i-1', 'build'),
     others: { session: logInAs('i-2', 'build'), role: logInAs('i-1', 'other') },
     survivors,
-    isReported: survivors.length > 0,
     restrict: async () => {
       await root.ask(`${path}role/other`, 'DELETE');
       await root.ask(`${path}config/identity`, { iam_alias: 'role_id' });
@@ -172,7 +170,6 @@ test('an OIDC role of the mount with another user_claim', async () => {
     known: await createLogin('sub'),
     others: { email: await createLogin('email') },
     survivors: ['email'],
-    isReported: true,
     restrict: () => root.ask('auth/oidc/role/email', 'DELETE'),
   });
 });
@@ -190,24 +187,22 @@ test('a Kubernetes role of the mount with another alias_name_source', async () =
     known: logInAt('hosts'),
     others: { uid: logInAt('uid') },
     survivors: ['uid'],
-    isReported: true,
     restrict: () => root.ask('auth/kubernetes/role/uid', 'DELETE'),
   });
 });
 
-// A documented limit: nothing records that two aliases belong to one credential, and the role's settings are gone.
-test('the status names the limit for a role with another alias that was deleted before the containment', async () => {
+test('a Kubernetes role with another alias that was deleted before the containment', async () => {
   site.kubernetes.accounts.create('shop/job');
   const jwt = await site.kubernetes.accounts.token('shop/job');
   const bound = { bound_service_account_names: 'job', bound_service_account_namespaces: 'shop' };
   await root.ask('auth/kubernetes/role/deleted', bound);
   const known = await root.obtain('auth/kubernetes/login', { role: 'hosts', jwt });
   const other = await root.obtain('auth/kubernetes/login', { role: 'deleted', jwt });
+  const entityId = await other.lookUp('entity_id');
   await root.ask('auth/kubernetes/role/deleted', 'DELETE');
-  const principal = (await root.contain(await known.lookUp('entity_id'))).containment.id;
-  await root.ask('sys/containment/dismiss', { principal, items: 'auth/kubernetes/login/shop/job' });
-  expect((await root.readStatus(principal)).notes).toContainEqual(expect.stringContaining('or a deleted role'));
-  await root.contain(await other.lookUp('entity_id'));
+  const { review } = await root.contain(await known.lookUp('entity_id'));
+  expect(review.items).toMatchObject([{ kind: 'entity', path: `identity/entity/id/${entityId}` }]);
+  await root.contain(entityId);
   expect(await other.works()).toBe(false);
 });
 

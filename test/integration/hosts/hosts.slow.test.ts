@@ -261,13 +261,16 @@ describe('over time', () => {
     await expect.poll(() => machine.read('run/orders/env')).toContain('second');
   });
 
-  test('an invitation without a report leaves nothing behind, even if its token was unwrapped', async () => {
+  test('an invitation without a report ends, and its host stays listed only if it has logged in', async () => {
     const unused = await invite(node, 'late', 'unused');
     const body = JSON.parse((await unwrap(await invite(node, 'late', 'taken'))).text).data;
     const token = requireToken(await node.call('POST', 'auth/approle/login', { body }));
     node.advance(17 * 60_000);
     expect((await unwrap(unused)).status).not.toBe(200);
     await expect.poll(() => countSecretIds('late')).toBe(0);
+    expect(await isValid(token)).toBe(false);
+    expect(await findHost(node, 'taken')).toMatchObject({ state: 'unreported' });
+    await node.data('POST', 'sys/hosts/groups/late/remove', { name: 'taken' });
     expect(await node.data('GET', 'sys/hosts?group=late')).toEqual({ hosts: [], next: '' });
     expect((await node.call('GET', 'identity/entity/name/host-unused')).status).toBe(404);
     expect(await isValid(token)).toBe(false);

@@ -13,6 +13,8 @@ import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from '
 import { generatedIdBytes } from './limits.ts';
 import type { SecretIdFieldValues } from './secret-id-fields.ts';
 import { readSecretId } from './secret-id-record.ts';
+import { getSecretIdLinks, stampSecretIdAccessor } from './credential-store.ts';
+import { deriveLoginPrincipal } from '../token/links.ts';
 
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
@@ -24,7 +26,8 @@ export function issueSecretId(
   const role = requireRole(call.state, fields.role_name);
   if (!role.needsSecretId) throw new LockstepError('invalid-input', 'bind_secret_id is not set on the role');
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  if (findAliasName(role, fields.metadata) === undefined) throw fieldError('metadata', describeAliasRule(role));
+  const alias = findAliasName(role, fields.metadata);
+  if (alias === undefined) throw fieldError('metadata', describeAliasRule(role));
   const salt = call.state.get(saltStorageKey);
   if (salt === undefined) throw new LockstepError('internal', 'the mount has roles but no salt');
 
@@ -38,7 +41,7 @@ export function issueSecretId(
   const issued: IssuedSecretId = {
     uid: role.uid,
     hash: hashAppRoleCredential(salt, { scope: role.uid, id: secretId }),
-    accessor: generateRandomId(call.random, generatedIdBytes),
+    accessor: generateAccessor(call, role, alias),
     createdMs: call.now,
     ttlSeconds,
     expiresMs: ttlSeconds === 0 ? 0 : call.now + ttlSeconds * 1000,
@@ -66,6 +69,14 @@ export function issueSecretId(
     facts: [...buildDeletionFacts(role.uid, replaced), { type: 'secretIdIssued', ...issued }],
     reply: { data: formatIssuedSecretId(issued, secretId), credentialAccessor: issued.accessor },
   };
+}
+
+/** A secret ID that shares its predecessor's link gets no stamp, because a block of its accessor would refuse nothing. */
+function generateAccessor(call: Call, { uid }: AppRole, alias: string): string {
+  const accessor = generateRandomId(call.random, generatedIdBytes);
+  const links = handOverLinks(call);
+  const isShared = getSecretIdLinks(call.mount, { links, accessor, uid }).length <= links.length;
+  return isShared ? accessor : stampSecretIdAccessor(accessor, deriveLoginPrincipal(call.mount, alias));
 }
 
 function formatIssuedSecretId({ accessor, ttlSeconds, numUses }: IssuedSecretId, secretId: string) {

@@ -20,7 +20,7 @@ import {
 } from './account-roles.ts';
 import { applyAwsFact } from './apply.ts';
 import { clientConfigFields, readClientConfig, writeClientConfig } from './client-config.ts';
-import { type AwsFact, awsFacts } from './facts.generated.ts';
+import { type AwsFact, awsFacts, awsLoginCodec } from './facts.generated.ts';
 import { identityConfigFields, readIdentityConfig, writeIdentityConfig } from './identity-config.ts';
 import { accountRolePrefix, clientConfigKey } from './keys.ts';
 import { logIn, loginFields, renewLogin } from './log-in.ts';
@@ -62,7 +62,10 @@ export const aws: Engine = defineEngine<AwsFact>({
   description: 'Login with AWS IAM credentials',
   irreplaceableLists: {},
   facts: awsFacts,
-  inventory: { explainOtherAliases },
+  inventory: {
+    findSubject: ({ payload }) => `aws ${awsLoginCodec.decode(payload).uniqueId}`,
+    explainOtherAliases,
+  },
   vaultFields,
   // Credentials of Vault's EC2 method. The audit log records them although the login does not use them.
   secretFields: ['pkcs7', 'identity', 'signature', 'nonce'],

@@ -22,7 +22,11 @@ export const cert: Engine = defineEngine<CertFact>({
   description: 'Login with a TLS client certificate',
   irreplaceableLists: { crls: 'revocation lists' },
   facts: certFacts,
-  inventory: { explainOtherAliases: () => undefined },
+  inventory: {
+    findSubject: ({ alias }) => (isFingerprint(alias) ? '' : `cert ${alias}`),
+    explainOtherAliases: (_state, alias) =>
+      isFingerprint(alias) ? 'a certificate without a name has another alias after each renewal' : undefined,
+  },
   vaultFields: [aliasMetadataRule],
   routes: [
     ...configRoutes,
@@ -76,3 +80,7 @@ export const cert: Engine = defineEngine<CertFact>({
   due: refreshCrl,
   externalSystem: () => 'crl-distribution-points',
 });
+
+function isFingerprint(alias: string): boolean {
+  return /^(?:[\dA-F]{2}:){31}[\dA-F]{2}$/.test(alias);
+}

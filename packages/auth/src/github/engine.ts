@@ -7,7 +7,7 @@ import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { applyGithubFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
-import { type GithubFact, githubFacts } from './facts.generated.ts';
+import { type GithubFact, githubFacts, githubLoginCodec } from './facts.generated.ts';
 import { githubTokenLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { mappingRoutes } from './mappings.ts';
@@ -30,7 +30,10 @@ export const github: Engine = defineEngine<GithubFact>({
   description: 'Login with a GitHub token',
   irreplaceableLists: {},
   facts: githubFacts,
-  inventory: { explainOtherAliases: () => 'a GitHub user can change their user name, which is the alias' },
+  inventory: {
+    findSubject: ({ payload }) => githubLoginCodec.decode(payload).subject,
+    explainOtherAliases: () => 'a GitHub user can change their user name, which is the alias',
+  },
   vaultFields: [aliasMetadataRule],
   routes,
   apply: applyGithubFact,

@@ -63,9 +63,12 @@ export interface GithubLogin {
   readonly username: string;
   /** The configuration's `base_url` at login. The token is sent to no other server. */
   readonly baseUrl: string;
+  /** Names the user by their ID, which a change of the user name keeps. Empty if GitHub gave none. */
+  readonly subject: string;
 }
 export const githubLoginCodec: wire.MessageCodec<GithubLogin> = wire.message({
   token: wire.secretBytes(1),
   username: wire.text(2),
   baseUrl: wire.text(3),
+  subject: wire.text(4),
 });

@@ -8,6 +8,8 @@ import { apiTimeoutMs, itemsPerPage, nameLengthMax, pagesMax, responseBytesMax }
 /** What GitHub knows about the owner of a token, within one organization. */
 export interface Member {
   readonly username: string;
+  /** See `GithubLogin.subject`. */
+  readonly subject: string;
   /** The organization's current name. */
   readonly organization: string;
   /** The names and slugs of the user's teams. */
@@ -35,7 +37,9 @@ export async function fetchMember(
   token: Secret,
 ): Promise<Member> {
   const connection = { call, baseUrl, token, deadlineMs: performance.now() + apiTimeoutMs };
-  const username = requireName(await parseBody(await get(connection, 'user'), 'user'), 'login');
+  const user = await parseBody(await get(connection, 'user'), 'user');
+  const username = requireName(user, 'login');
+  const subject = isObject(user) && typeof user['id'] === 'number' ? `github ${user['id']}` : '';
   call.noteLogin({ user: username });
   const isOrganization = (item: unknown): boolean => isObject(item) && item['id'] === organizationId;
   const organization = await findOrganization(connection, isOrganization);
@@ -43,7 +47,7 @@ export async function fetchMember(
   for await (const team of iterateItems(connection, 'user/teams'))
     if (isObject(team) && isOrganization(team['organization']))
       teams.add(requireName(team, 'name')).add(requireName(team, 'slug'));
-  return { username, organization, teams: [...teams] };
+  return { username, subject, organization, teams: [...teams] };
 }
 
 /** Looks up the id of a public organization, without a token. */

@@ -55,7 +55,7 @@ function decideLogin(call: Call, config: GithubConfig, member: Member, token: Se
       displayName: username,
       metadata: { org: organization, username },
       tokenSettings: { ...settings, policies: [...new Set([...settings.policies, ...mapped])].sort() },
-      payload: githubLoginCodec.encode({ token, username, baseUrl: config.baseUrl }),
+      payload: githubLoginCodec.encode({ token, username, subject: member.subject, baseUrl: config.baseUrl }),
     },
   };
 }

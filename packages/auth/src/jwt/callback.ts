@@ -11,7 +11,7 @@ import {
 } from './confirmation-page.ts';
 import { requireOidcConfig } from './auth-url.ts';
 import { sanitizeErrorCode, exchangeAuthorizationCode } from './exchange-code.ts';
-import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
+import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole, type JwtLogin } from './facts.generated.ts';
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
 import { toConsoleCallbackUrl } from './form-post.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
@@ -47,8 +47,7 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
   // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.
   if (isDirect && !isEqualConstantTime(fields.confirmation, flow.confirmation))
     return renderConfirmationPage(flow, fields);
-  const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
-  const login = buildLoginFromClaims(config, role, claims);
+  const { role, login, facts } = await fetchVerifiedLogin(call, config, { flow, code: fields.code });
   if (!isDirect) return { facts, reply: {}, login: buildLoginGrant(role, login) };
   const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + oidcLoginTimeoutMs };
   return { facts: [...facts, { type: 'loginConfirmed', ...confirmed }], reply: loginSuccessPage };
@@ -92,16 +91,16 @@ function loginFailedError(reason: string): LockstepError {
 }
 
 /**
- * Exchanges the authorization code for an ID token and validates the token. Returns its claims, the login's role,
+ * Exchanges the authorization code for an ID token and validates the token. Returns the login, its role,
  * and the facts that spend the OAuth state.
  */
-export async function fetchVerifiedClaims(
+export async function fetchVerifiedLogin(
   call: Call,
   config: JwtConfig,
   authorization: { readonly flow: OidcFlow; readonly code: string },
 ): Promise<{
   readonly role: JwtRole;
-  readonly claims: JsonObject;
+  readonly login: JwtLogin;
   readonly facts: readonly JwtFact[];
 }> {
   const spent = spendOAuthState(call, authorization.flow);
@@ -112,7 +111,9 @@ export async function fetchVerifiedClaims(
     validateIdTokenClaims(claims, { config, flow: authorization.flow, role, nowMs }),
   );
   validateIdTokenClaims(claims, { config, flow: authorization.flow, role, nowMs: call.now });
-  return { role, claims, facts: [spent] };
+  // The ID token is not among the request's fields, so the server cannot add its links.
+  const login = { ...buildLoginFromClaims(config, role, claims), links: call.cluster.readProvenance(claims) };
+  return { role, login, facts: [spent] };
 }
 
 /**

@@ -12,7 +12,7 @@ import { applyJwtFact } from './apply.ts';
 import { buildOidcAuthUrl } from './auth-url.ts';
 import { handleCallback, handlePostedCallback } from './callback.ts';
 import { configFields, findConfig, readConfig, writeConfig, readDefaultRole } from './config.ts';
-import { type JwtFact, jwtFacts } from './facts.generated.ts';
+import { type JwtFact, jwtFacts, jwtLoginCodec } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { fetchProviderMetadata } from './issuer.ts';
 import { fetchPublicKeys } from '../signed-token/remote-document.ts';
@@ -86,6 +86,7 @@ const common = {
       const { jwksUrl = '', discoveryUrl = '', jwksPairs = [] } = findConfig({ state }) ?? {};
       return [jwksUrl, discoveryUrl, ...jwksPairs.map(({ url }) => url)].map((target) => ({ target }));
     },
+    findSubject: ({ payload }: { readonly payload: Uint8Array }) => jwtLoginCodec.decode(payload).subject,
     explainOtherAliases: (state: ReadableState) => jwtRoles.explainDifference(state, 'userClaim', 'user_claim'),
   },
   vaultFields,

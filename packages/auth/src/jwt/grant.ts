@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -6,6 +7,7 @@ import { mapClaimsToMetadata, requireBoundClaims, requireGroupsClaim, requireUse
 import { type JwtConfig, type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { renderPolicyNames } from './policy-names.ts';
 import { jwtRoles } from './write-role.ts';
+import { isObject } from '@lockstep/contract/fields';
 
 /** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */
 export function buildLoginFromClaims(config: JwtConfig, role: JwtRole, claims: JsonObject): JwtLogin {
@@ -15,11 +17,21 @@ export function buildLoginFromClaims(config: JwtConfig, role: JwtRole, claims: J
   return {
     roleName: role.name,
     user,
+    subject: findSubject(claims),
+    links: [],
     groups,
     metadata: mapClaimsToMetadata(role, claims),
     policies: role.usesPolicyTemplates ? renderPolicyNames(role.tokenSettings?.policies ?? [], claims) : [],
     policyTemplates: role.usesPolicyTemplates ? (role.tokenSettings?.policies ?? []) : [],
   };
+}
+
+/** GitHub Actions and GitLab give all jobs of a branch one `sub`, so the subject includes the user who started the job. */
+function findSubject({ iss, sub, actor_id, user_id, 'kubernetes.io': kubernetes }: JsonObject): string {
+  const account = isObject(kubernetes) ? kubernetes['serviceaccount'] : undefined;
+  // The Kubernetes auth method accepts the same token.
+  if (isObject(account) && typeof account['uid'] === 'string') return `kubernetes ${account['uid']}`;
+  return sub === undefined ? '' : hash('sha256', JSON.stringify([iss, sub, actor_id, user_id]), 'base64url');
 }
 
 /** Builds the login result, from which the server issues a token, using the role's current token settings. */
@@ -36,7 +48,8 @@ export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
     displayName: login.user,
     metadata,
     tokenSettings: role.usesPolicyTemplates ? { ...tokenSettings, policies: login.policies } : tokenSettings,
-    payload: jwtLoginCodec.encode(login),
+    payload: jwtLoginCodec.encode({ ...login, links: [] }),
+    provenance: login.links,
     allowsAddedPolicies: true,
   };
 }

@@ -2,10 +2,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { createLink } from '@lockstep/contract/provenance';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { deriveLoginPrincipal } from '../token/links.ts';
-import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
+import { fetchVerifiedLogin, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
 import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
-import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
+import { buildLoginGrant } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { jwtRoles } from './write-role.ts';
 
@@ -17,8 +17,8 @@ export async function pollOidcLogin(
   const { config, flow } = requireOidcFlow(call, fields.state);
   if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw createInvalidOAuthStateError();
   if (flow.mode === 'device') {
-    const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: '' });
-    return { facts, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(config, role, claims)) };
+    const { role, login, facts } = await fetchVerifiedLogin(call, config, { flow, code: '' });
+    return { facts, reply: {}, login: buildLoginGrant(role, login) };
   }
   const value = call.state.get(confirmedOidcLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();
@@ -27,7 +27,7 @@ export async function pollOidcLogin(
   if (found === undefined) throw createInvalidOAuthStateError();
   const login = jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login);
   // The provider has answered before this request. The earlier time keeps a containment in force that was released since.
-  const provenance = [createLink(deriveLoginPrincipal(call.mount, login.user), flow.startedMs)];
+  const provenance = [...login.links, createLink(deriveLoginPrincipal(call.mount, login.user), flow.startedMs)];
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
     reply: {},

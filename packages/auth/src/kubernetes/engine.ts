@@ -10,7 +10,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyKubernetesFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './cluster.ts';
-import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
+import { type KubernetesFact, kubernetesFacts, kubernetesLoginCodec } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { fetchObjectMetadata } from './object-metadata.ts';
 import { reviewToken } from './authenticate-account.ts';
@@ -47,6 +47,7 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   irreplaceableLists: {},
   facts: kubernetesFacts,
   inventory: {
+    findSubject: ({ payload }) => `kubernetes ${kubernetesLoginCodec.decode(payload).accountUid}`,
     explainOtherAliases: (state) => kubernetesRoles.explainDifference(state, 'aliasNameSource', 'alias_name_source'),
   },
   vaultFields: [aliasMetadataRule],

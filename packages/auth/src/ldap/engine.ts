@@ -9,7 +9,7 @@ import { readConfig, writeConfig, findConfig } from './config.ts';
 import { configFields } from './config-fields.ts';
 import { type LdapFact, ldapFacts } from './facts.generated.ts';
 import { ldapFieldLengthMax } from './limits.ts';
-import { logIn, renewLogin } from './log-in.ts';
+import { logIn, renewLogin, ldapLogin } from './log-in.ts';
 import { loginNameField, policyRoutes } from './policies.ts';
 
 const route = createRouteFactory<LdapFact>();
@@ -21,6 +21,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   irreplaceableLists: {},
   facts: ldapFacts,
   inventory: {
+    findSubject: ({ payload }) => `ldap ${ldapLogin.decode(payload).person?.dn.toLowerCase()}`,
     explainOtherAliases: (state) =>
       findConfig({ state }).usernameAsAlias
         ? 'with username_as_alias, each name of a directory entry is an alias'

@@ -27,7 +27,7 @@ interface LdapLogin {
   readonly name: string;
   readonly person: DirectoryUser | undefined;
 }
-const ldapLogin: MessageCodec<LdapLogin> = message({
+export const ldapLogin: MessageCodec<LdapLogin> = message({
   name: text(1),
   person: embed(2, message({ dn: text(1), alias: text(2), groups: repeatedText(3) })),
 });

@@ -7,7 +7,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type { createTokenFields } from './create-fields.ts';
-import { generateAccessor, generateToken, deriveAccessor } from './generate-token.ts';
+import { generateAccessor, generateStampedToken } from './generate-token.ts';
 import { generateBatchTokenId, isBatchToken, sealBatchToken } from './batch-token.ts';
 import { tokenDefaults } from './facts.ts';
 import type { IssuedToken, TokenFact, TokenRole } from './facts.generated.ts';
@@ -129,12 +129,12 @@ function createService(
   { parent, mode, aliasEntityId }: CreationContext,
 ): Decision<TokenFact> {
   const policies = resolvePolicies(call, request, { parent, mode });
-  const token = request.id === '' ? generateToken(call.random) : parseCustomToken(request.id);
-  const id = deriveTokenId(readSalt(call.state), token);
+  const custom = request.id === '' ? undefined : parseCustomToken(request.id);
+  const salt = readSalt(call.state);
   const ttl = isNonExpiring({ request, parent, policies }) ? undefined : resolveTtl(call, request);
-  const issued = inheritLinks(call, request, {
-    id,
-    accessor: request.id === '' ? deriveAccessor(token) : generateAccessor(call.random),
+  const draft = inheritLinks(call, request, {
+    id: custom === undefined ? '' : deriveTokenId(salt, custom),
+    accessor: custom === undefined ? '' : generateAccessor(call.random),
     policies,
     displayName: formatDisplayName(request.display_name),
     meta: toTokenMetadataPairs(request.meta),
@@ -153,8 +153,10 @@ function createService(
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId, satisfiedMfa: [] }),
   });
+  const { token, issued } =
+    custom === undefined ? generateStampedToken(draft, salt, call.random) : { token: custom, issued: draft };
   const superseded = listSupersededIds(call);
-  requireUnusedId(call, { id, superseded });
+  requireUnusedId(call, { id: issued.id, superseded });
   return {
     facts: [
       ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, orphansChildren: false })),

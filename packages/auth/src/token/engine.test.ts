@@ -290,7 +290,7 @@ describe('create', () => {
       display_name: 'my app!',
       ttl: '1h',
     });
-    expect(auth.clientToken).toMatch(/^hvs\.[A-Za-z0-9_-]{32}$/);
+    expect(auth.clientToken).toMatch(/^hvs\.[A-Za-z0-9_-]{44}$/);
     expect(auth).toMatchObject({
       policies: ['db', 'default', 'web'],
       metadata: { team: 'a' },

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { calculateTtl } from '@lockstep/contract/ttl';
 import { generateBatchTokenId, sealBatchToken } from './batch-token.ts';
-import { deriveAccessor, generateToken } from './generate-token.ts';
+import { generateStampedToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
 import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { tokenStorageKey } from './keys.ts';
@@ -12,7 +12,7 @@ import { displayNameLengthMax, policiesPerTokenMax } from './limits.ts';
 import { buildAuthReply } from './replies.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
-import { readSalt, deriveTokenId } from './token-id.ts';
+import { readSalt } from './token-id.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { requireLinksWithinLimit } from '@lockstep/contract/provenance';
@@ -55,14 +55,13 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
   const { tokenSettings } = login;
   requireAllowedAddress(login, options.address);
   const makesBatch = resolveTokenType(mount, tokenSettings) === 'batch';
-  const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
   if (ttl.seconds === 0)
     throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
-  const issued = inheritLinks(options, {
+  const draft = inheritLinks(options, {
     ...tokenDefaults,
-    id: makesBatch ? generateBatchTokenId(random) : deriveTokenId(readSalt(options.tokens), token),
-    accessor: makesBatch ? '' : deriveAccessor(token),
+    id: makesBatch ? generateBatchTokenId(random) : '',
+    accessor: '',
     policies: resolveLoginPolicies(login),
     displayName: [mount.path.slice('auth/'.length, -1), login.displayName]
       .filter((part) => part !== '')
@@ -90,7 +89,9 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
     loginRole: login.role ?? '',
     satisfiedMfa: options.satisfiedMfa ?? [],
   });
-  const clientToken = makesBatch ? sealBatchToken(options.runtime, issued) : token;
+  const { token, issued } = makesBatch
+    ? { token: sealBatchToken(options.runtime, draft), issued: draft }
+    : generateStampedToken(draft, readSalt(options.tokens), random);
   return {
     record: makesBatch
       ? undefined
@@ -98,7 +99,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
           fact: tokenFacts.encode({ type: 'tokenIssued', ...issued }),
           expect: { kind: 'absent', key: tokenStorageKey(issued.id) },
         },
-    auth: buildAuthReply(issued, { token: clientToken.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
+    auth: buildAuthReply(issued, { token: token.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
     warnings: ttl.warnings,
     issued,
   };

@@ -1,6 +1,6 @@
 /** Random bytes in a token: 192 bits, as in Vault. */
 export const tokenRandomBytes = 24;
-/** Length of an accessor in characters (142 bits). Accessors must also be unguessable. */
+/** Length of an accessor in characters (142 bits, of which a stamp takes half). Accessors must also be unguessable. */
 export const accessorLength = 24;
 /** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
 export const saltBytes = 32;

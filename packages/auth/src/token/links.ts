@@ -14,6 +14,8 @@ import type { IssuedToken } from './facts.generated.ts';
 
 type LinkedToken = Pick<IssuedToken, 'links' | 'namespace' | 'entityId' | 'accessor' | 'id'>;
 
+const entitylessMark = '.';
+
 /** Returns a token's links. The last one is its own. One that stores none, such as a root token, has no parent. */
 export function getTokenLinks(token: LinkedToken): readonly Link[] {
   if (token.links.length > 0) return token.links;
@@ -47,7 +49,16 @@ export function toLinkedEntities(links: readonly Link[]): readonly LinkedEntity[
 export function withLinks(token: IssuedToken, inherited: readonly Link[], timeMs: number): IssuedToken {
   const { loginMount, loginRole, role, policies, depth, entityId } = token;
   const series = loginMount === '' ? [depth, entityId, role || policies.join()] : [loginMount, loginRole];
-  return { ...token, links: appendOwnLink(inherited, createLink(deriveTokenPrincipal(token), timeMs, series)) };
+  const own = createLink(deriveTokenPrincipal(token), timeMs, series);
+  const mark = entityId === '' ? entitylessMark : '';
+  return { ...token, links: appendOwnLink(inherited, { ...own, series: mark + own.series }) };
+}
+
+/** Returns the namespace and series of each link to a token without an entity. */
+export function listEntitylessSeries(links: readonly Link[]): readonly string[] {
+  return links.flatMap(({ principal, series }) =>
+    series.startsWith(entitylessMark) ? principal.slice(0, principal.indexOf(':')) + series : [],
+  );
 }
 
 /** Appends the links of a login's alias and entity. `timeMs` is the log time. */
@@ -86,7 +97,7 @@ export function deriveLoginPathPrincipal(
   return deriveLoginPrincipal({ namespace, accessor: path }, name);
 }
 
-function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
+export function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
   return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
 }
 

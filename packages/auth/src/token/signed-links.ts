@@ -1,6 +1,7 @@
 // Links in a credential that only its holder stores. The MAC lets any auth method trust them, whichever issuers it accepts.
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { ProvenanceBinding } from '@lockstep/contract/provenance';
+import { isObject } from '@lockstep/contract/fields';
+import { type ProvenanceBinding, provenanceClaim } from '@lockstep/contract/provenance';
 import { type Link, provenanceCodec } from '@lockstep/contract/provenance.generated';
 import type { ReadableState } from '@lockstep/contract/state';
 import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
@@ -21,6 +22,14 @@ export function verifyLinks(tokens: ReadableState, signed: string, binding: Prov
   if (encoded.length === 0) return [];
   const isAuthentic = timingSafeEqual(bytes.subarray(0, macBytes), computeMac(tokens, encoded, binding));
   return isAuthentic ? provenanceCodec.decode(encoded).links : [];
+}
+
+/** Like {@link verifyLinks}, for the claims of a JWT. */
+export function verifyClaimLinks(tokens: ReadableState, claims: unknown): readonly Link[] {
+  if (!isObject(claims)) return [];
+  const { sub, exp, [provenanceClaim]: signed } = claims;
+  if (typeof sub !== 'string' || typeof exp !== 'number' || typeof signed !== 'string') return [];
+  return verifyLinks(tokens, signed, { sub, exp });
 }
 
 /** The salt also derives token IDs. No token contains a space, so no ID is a valid MAC. */

@@ -25,7 +25,7 @@ The block survives apply, import, upgrades and restores. It is lost in a restore
 and in the promotion of a region that has not confirmed it. It does not stop:
   - SVIDs and certificates at peers that do not check for revocation, until they expire
   - logins with another's password or secret ID
-  - another entity as which the same password or key logs in
+  - another entity as which the same password or key logs in, which the status lists
   - the tokens of a source Vault during a migration`;
 
 /** Builds the `lockstep contain` command, which ends a principal's access and tracks what remains. */
@@ -90,7 +90,10 @@ function createContainCommand(name: string, summary: string, examples: readonly 
     .addOption(new Option('--rotate', 'also rotate the static database accounts that it read').conflicts('wait'))
     .option('--no-wait', 'return once the principal is blocked')
     .option('-y, --yes', 'do not ask before revoking credentials that others may be using')
-    .option('--force', 'continue even if this blocks your own token')
+    .option(
+      '--force',
+      'continue even if this blocks your own token, or if token:, accessor: or secret-id: names an unknown credential',
+    )
     .addHelpText('after', containHelp);
 }
 

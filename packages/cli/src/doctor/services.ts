@@ -53,9 +53,15 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
   });
   if (hosts === undefined)
     return [createWarningFinding('the hosts were not checked', 'allow the token to read sys/hosts')];
-  const silent = hosts.filter(({ state }) => state === 'silent');
-  const message = `${formatCount(silent.length, 'host')} stopped reporting, such as ${silent[0]?.name}`;
-  return silent.length === 0 ? [] : [createWarningFinding(formatPrintable(message), 'lockstep host list')];
+  const problems = [
+    ['silent', 'stopped reporting', 'lockstep host list'],
+    ['unreported', 'logged in without completing the enrollment', 'lockstep contain -dry-run host:NAME'],
+  ] as const;
+  return problems.flatMap(([state, problem, nextStep]) => {
+    const found = hosts.filter((host) => host.state === state);
+    const message = `${formatCount(found.length, 'host')} ${problem}, such as ${found[0]?.name}`;
+    return found.length === 0 ? [] : [createWarningFinding(formatPrintable(message), nextStep)];
+  });
 }
 
 async function diagnose(api: ApiClient, name: string): Promise<readonly DoctorFinding[]> {

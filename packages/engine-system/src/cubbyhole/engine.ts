@@ -46,7 +46,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
   standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   routes: [
-    route.harmless({
+    route.reviewed({
       operation: 'read',
       path: ':path*',
       summary: "Read a secret from the calling token's cubbyhole",

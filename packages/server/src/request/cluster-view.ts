@@ -10,8 +10,7 @@ import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine
 import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
-import { signLinks } from '@lockstep/auth/token/signed-links';
-import { isBlocked } from '@lockstep/auth/token/containment/blocks';
+import { signLinks, verifyClaimLinks } from '@lockstep/auth/token/signed-links';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { EngineRunner, StateReader } from './runtime-interfaces.ts';
@@ -20,7 +19,7 @@ import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
-import { listSpiffeIdLinks } from './service-links.ts';
+import { listSpiffeIdLinks, hasRefusedLink } from './service-links.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
@@ -66,7 +65,8 @@ export function createClusterView(
     },
     signProvenance: (links, binding) => signLinks(runtime.state(clusterMounts.token), links, binding),
     getExternalKey: (reference) => getExternalKey(runtime, { scope, mount: mountId, signal }, reference),
-    isContained: (links) => isBlocked(runtime.state(clusterMounts.token), () => links),
+    readProvenance: (claims) => verifyClaimLinks(runtime.state(clusterMounts.token), claims),
+    isContained: (links) => hasRefusedLink(runtime, links),
     listServiceLinks: (spiffeId) => listSpiffeIdLinks(runtime, scope.id, spiffeId),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(runtime.state(clusterMounts.namespace), scope.id, name) !== undefined,

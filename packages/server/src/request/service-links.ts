@@ -90,6 +90,11 @@ export function hasSuspendedServiceLink(runtime: Reader, links: readonly Link[])
   });
 }
 
+/** Reports whether a containment or retirement refuses a credential, directly or through a service. */
+export function hasRefusedLink(runtime: Reader, links: readonly Link[]): boolean {
+  return isBlocked(runtime.state(clusterMounts.token), () => links) || hasSuspendedServiceLink(runtime, links);
+}
+
 export function isSuspended(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): boolean {
   const tokens = runtime.state(clusterMounts.token);
   // The first test is cheap, and almost always false.

@@ -40,3 +40,8 @@ export function findHostEntityId(state: Pick<ReadableState, 'get'>, host: Stored
 export function readHostReportJson(state: Pick<ReadableState, 'get'>, name: string): string {
   return Buffer.from(state.get(hostReportPrefix + name) ?? []).toString();
 }
+
+/** Reports whether someone has logged in with a host's invitation, but sent no report. A login gives the alias its metadata. */
+export function isUnreported(state: Pick<ReadableState, 'get'>, host: StoredHost): boolean {
+  return host.contactMs === 0 && (host.expiresMs === 0 || (findHostAlias(state, host)?.metadata.length ?? 0) > 0);
+}

@@ -111,7 +111,8 @@ async function introspect(
     const entity = readEntity(call.state, payload.sub ?? '');
     const issuedMs = 1000 * (payload.iat ?? 0) + call.cluster.time().offsetMs;
     const link = createLink(derivePrincipal(call.namespace.id, 'entity', payload.sub ?? ''), issuedMs);
-    const isActive = entity !== undefined && !entity.isDisabled && !call.cluster.isContained([link]);
+    const links = [link, ...call.cluster.readProvenance(payload)];
+    const isActive = entity !== undefined && !entity.isDisabled && !call.cluster.isContained(links);
     return {
       reply: buildRawJsonReply(
         isActive ? { active: true } : { active: false, error: 'entity was not found or disabled' },

@@ -36,6 +36,8 @@ export interface UseCaller {
   readonly linkedEntities: readonly CallerLink[];
   /** The `Link.principal` of the login's alias, or empty. It is not part of the ID. */
   readonly login: string;
+  /** The namespace and `Link.series` of each token without an entity among the links, oldest first. The last can be its own. */
+  readonly tokenSeries: readonly string[];
 }
 export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   id: wire.text(1),
@@ -47,6 +49,7 @@ export const useCallerCodec: wire.MessageCodec<UseCaller> = wire.message({
   displayName: wire.text(7),
   linkedEntities: wire.repeatedEmbed(8, callerLinkCodec),
   login: wire.text(9),
+  tokenSeries: wire.repeatedText(10),
 });
 
 export interface StoredRevision {
@@ -70,7 +73,7 @@ export interface StoredUse {
   /** The path that the ACL checked, in the same form. Empty if it is `path`, apart from the final slash of a list. */
   readonly spelling: string;
   readonly capability: string;
-  /** An event's type, the accessor of a login's credential, or a request's `forwarded` or `kv-v1`. */
+  /** An event's type, the accessor or hashed subject of a login's credential, or a request's `forwarded` or `kv-v1`. */
   readonly detail: string;
   readonly usedSudo: boolean;
   readonly isMissing: boolean;

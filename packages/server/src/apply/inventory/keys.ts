@@ -39,3 +39,6 @@ export function parseCallerId(key: string): string {
 export function hashName(text: string): string {
   return hash('sha256', text, 'base64url').slice(0, 20);
 }
+
+/** Distinguishes the hashed subject in a login's `detail` from an accessor. */
+export const subjectPrefix = 'subject ';

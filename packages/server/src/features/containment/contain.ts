@@ -33,6 +33,7 @@ export interface ContainOptions {
   readonly sinceSeconds: number | undefined;
   readonly reason: string;
   readonly force: boolean;
+  readonly flushMembers: FlushMembers;
 }
 
 /** Blocks a principal. The decision depends on nothing that the principal can change. */
@@ -67,7 +68,6 @@ export async function previewContainment(
   runtime: Runtime,
   call: Call,
   options: ContainOptions,
-  flushMembers: FlushMembers,
 ): Promise<ContainmentPreview> {
   const { containment, warnings } = await planContainment(runtime, call, options);
   const tally = new CredentialTally(containment, getCallScope(call));
@@ -77,7 +77,7 @@ export async function previewContainment(
     unlinked.add(credential);
     tally.add(runtime, credential);
   }
-  const search = { runtime, call, tally, unlinked, flush: await flushMembers(), untilMs: call.now };
+  const search = { runtime, call, tally, unlinked, flush: await options.flushMembers(), untilMs: call.now };
   // The search yields, and has limits of its own.
   const { items, problems } = await withoutWorkBudget(() => findItems(search));
   const { kind, name, entity_id, entity_name } = formatContainment(runtime, call, containment);
@@ -107,12 +107,9 @@ interface Plan {
   readonly warnings: readonly string[];
 }
 
-async function planContainment(
-  runtime: Runtime,
-  call: Call,
-  { principal, sinceSeconds, reason }: ContainOptions,
-): Promise<Plan> {
-  const { containment: subject, warnings } = await findSubject(runtime, call, principal);
+async function planContainment(runtime: Runtime, call: Call, options: ContainOptions): Promise<Plan> {
+  const { sinceSeconds, reason } = options;
+  const { containment: subject, warnings } = await findSubject(runtime, call, options);
   const [first = ''] = subject.principals;
   const blockedMs = getLogTimeMs(call);
   const sparedUntilMs = sinceSeconds === undefined ? 0 : Math.max(0, blockedMs - 1000 * sinceSeconds);
@@ -144,7 +141,8 @@ async function planContainment(
   return { containment, earlier, warnings: [...warnings, ...ignored] };
 }
 
-async function findSubject(runtime: Runtime, call: Call, input: Secret): Promise<Omit<Plan, 'earlier'>> {
+async function findSubject(runtime: Runtime, call: Call, options: ContainOptions): Promise<Omit<Plan, 'earlier'>> {
+  const { principal: input, force: acceptsUnknown, flushMembers } = options;
   const repeat = (known: Containment): Omit<Plan, 'earlier'> => {
     const scope = getCallScope(call);
     const entity = readEntity(
@@ -157,7 +155,8 @@ async function findSubject(runtime: Runtime, call: Call, input: Secret): Promise
   const byId = findById(runtime, call, input);
   if (byId !== undefined) return repeat(byId);
   try {
-    const found = await resolvePrincipal(runtime, call, input);
+    const flush = (): Promise<unknown> => runtime.withoutTracking(flushMembers);
+    const found = await resolvePrincipal(runtime, call, input, { flush, acceptsUnknown });
     const subject = describePrincipal(found, input);
     const origin = findHolder(runtime, getCallScope(call), found.links).host;
     if (origin === undefined) return subject;
@@ -175,6 +174,7 @@ async function findSubject(runtime: Runtime, call: Call, input: Secret): Promise
 
 function describePrincipal(found: ResolvedPrincipal, input: Secret): Omit<Plan, 'earlier'> {
   const { kind, name, principals, entity, token, links, foundBy } = found;
+  const caller = token === undefined ? found.caller : identifyCaller(token);
   const own = links.at(-1);
   const isShared = own !== undefined && findLastOfFullSeries(links, own) !== undefined;
   // The entity's creation time is a safe lower bound. A link's time is not, if the link was handed over or is shared.
@@ -186,11 +186,11 @@ function describePrincipal(found: ResolvedPrincipal, input: Secret): Omit<Plan, 
     principals,
     // An AppRole's login name is its role ID, which can be a credential.
     foundAs: foundBy === 'token' || foundBy === 'login' ? '' : input.revealText(),
-    entityId: entity?.id ?? '',
+    entityId: entity?.id ?? caller?.entityId ?? '',
     entityName: entity?.name ?? '',
     createdMs: own === undefined || own.series === '' || own.isHandedOver || isShared ? entityMs : own.timeMs,
-    callerId: token === undefined ? '' : identifyCaller(token).id,
-    policies: token?.policies ?? [],
+    callerId: caller?.id ?? '',
+    policies: caller?.policies ?? [],
   };
   const warning =
     'This credential is one of a series that replace each other, and its predecessors may be contained with it.';

@@ -26,6 +26,7 @@ import {
   iterateUsesBelow,
   iterateUsesOfCaller,
   type Use,
+  getUsesState,
 } from '../inventory/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
 import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins, explainOtherAliases } from './items.ts';
@@ -36,6 +37,8 @@ import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
 import { findExposed, listExposures, listUsedRoutes } from '../../request/inventory/used-routes.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
 import { findUnrevoked } from './unrevoked-finder.ts';
+import { readStoredCaller } from '../../apply/inventory/records.ts';
+import { findOtherEntities } from './other-entities.ts';
 
 export interface ItemSearch {
   readonly runtime: EngineRunner & TokenVerifier;
@@ -95,9 +98,15 @@ class ItemFinder {
   #rollbackMs = 0;
   #checks = 0;
   #hasDerived = false;
+  /** The recorded caller of a contained token. */
+  readonly #caller: UseCaller | undefined;
+  /** The series of a contained token without an entity, which the callers of its descendants record. */
+  readonly #series: string | undefined;
 
   constructor(search: ItemSearch) {
     this.#search = search;
+    this.#caller = readStoredCaller(getUsesState(search.runtime), search.tally.containment.callerId)?.caller;
+    this.#series = this.#caller?.entityId === '' ? this.#caller.tokenSeries.at(-1) : undefined;
     this.#services = new WrittenServices(search.runtime, search.tally.containment);
     this.#fromMs = search.tally.containment.createdMs - search.runtime.time.offsetMs;
   }
@@ -112,6 +121,7 @@ class ItemFinder {
     const entityIds = new Set(
       [containment.entityId, ...linked.map(({ entityId }) => entityId)].filter((id) => id !== ''),
     );
+    this.#checkRecord();
     const callers = await this.#addCallers(entityIds);
     const hasReadReplacement = await this.#addServiceUses(callers);
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
@@ -121,11 +131,11 @@ class ItemFinder {
     )
       for (const mount of listItemMounts(runtime, scope))
         if (mount.engine.kind === 'spiffe') await this.#addSvids(scope, mount);
-    if (entityIds.size === 0 && containment.kind !== 'spiffe-id' && (containment.callerId === '' || this.#hasDerived))
+    const isTraced = entityIds.size > 0 || containment.kind === 'spiffe-id' || this.#series !== undefined;
+    if (!isTraced && (containment.callerId === '' || this.#hasDerived))
       this.#problems.add(
         'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
       );
-    this.#checkRecord();
     const holders = [...(await this.#listOwnPolicies([...entityIds][0] ?? '')), ...callers, ...tally.callers.values()];
     if (this.#problems.size > 0) await this.#addAllowed(holders);
     await this.#addUnrevoked(holders);
@@ -135,8 +145,8 @@ class ItemFinder {
       this.#problems.add(
         `The principal used a mount or namespace that has been deleted since${detached && ` (paths include ${detached})`}. Find these requests in the audit log, and replace the secrets and CAs that are still in use.`,
       );
+    await this.#addOtherEntities();
     const items = [...this.#items.values()];
-    await this.#checkOtherAliases();
     return { items, problems: [...this.#problems] };
   }
 
@@ -164,9 +174,12 @@ class ItemFinder {
     return hasReadReplacement;
   }
 
-  async #checkOtherAliases(): Promise<void> {
+  async #addOtherEntities(): Promise<void> {
     const { runtime, tally } = this.#search;
+    const { items, tracedMounts } = await findOtherEntities(runtime, tally.scope, tally.containment);
+    for (const item of items) this.#add(item);
     for (const login of listLogins(runtime, tally.scope, tally.containment)) {
+      if (tracedMounts.has(login.mount.id)) continue;
       const reason = await explainOtherAliases(runtime, login);
       if (reason !== undefined)
         this.#problems.add(
@@ -194,8 +207,26 @@ class ItemFinder {
       if (use.ttlSeconds > 0 && !use.isMerged) await this.#addUse(use, false);
   }
 
-  /** Uses are recorded by entity, so a contained credential also gets those of its holder's other credentials. */
+  /** A token that has only read secrets has no descendants, so its own caller has all its uses. */
   async #addCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
+    const { containment, callers: stored } = this.#search.tally;
+    const own = this.#caller === undefined ? [] : [this.#caller];
+    for (const caller of own) await this.#addUses(caller, true);
+    const isAlone =
+      containment.callerId !== '' &&
+      !this.#hasDerived &&
+      this.#problems.size + this.#detachedPaths.size === 0 &&
+      [...stored.keys()].every((id) => id === containment.callerId) &&
+      [...this.#items.values()].every(({ kind }) => kind === 'secret');
+    return isAlone ? own : await this.#addLinkedCallers(entityIds);
+  }
+
+  #hasAncestorInSeries({ entityId, tokenSeries }: UseCaller): boolean {
+    return this.#series !== undefined && tokenSeries.slice(0, entityId === '' ? -1 : undefined).includes(this.#series);
+  }
+
+  /** Callers record no credentials, so a contained one also gets the uses of its holder's or its series' other credentials. */
+  async #addLinkedCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
     const { runtime, tally } = this.#search;
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
     const callers: UseCaller[] = [];
@@ -207,7 +238,8 @@ class ItemFinder {
         const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
         const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
         const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
-        if (!isKnown && !isDirect && (links.length === 0 || sparedUntilMs >= blockedMs)) continue;
+        const isDerived = (links.length > 0 && sparedUntilMs < blockedMs) || this.#hasAncestorInSeries(caller);
+        if (!isKnown && !isDirect && !isDerived) continue;
         if (!isWithin(scope, tally.scope.id)) {
           this.#problems.add(
             "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { type Containment, type ContainmentItem, containmentItemCodec } from '@lockstep/auth/token/facts.generated';
-import { MountId } from '@lockstep/contract/ids';
-import { parsePrincipal } from '@lockstep/contract/provenance';
+import { MountId, NamespaceId } from '@lockstep/contract/ids';
+import { parsePrincipal, derivePrincipal } from '@lockstep/contract/provenance';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
@@ -11,12 +11,13 @@ import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { isUnconfirmed } from './services.ts';
 import { identity } from '@lockstep/auth/identity/engine';
-import { rolePrefix } from '@lockstep/auth/roles/role-name';
 import type { Engine } from '@lockstep/contract/engine';
 import type { ManagedLogin } from '@lockstep/contract/inventory';
-import { serviceAliasPrefix } from '@lockstep/service/names';
 import { findEngine } from '../../apply/mount-engines.ts';
 import { isLeaseRevoked } from './lease-items.ts';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readContainment } from '@lockstep/auth/token/containment/records';
+import { getStore } from './store.ts';
 
 /** A mount of the mount table, or the identity store. */
 export interface ItemMount {
@@ -67,14 +68,35 @@ export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs
   if (item.dismissedMs > 0) return false;
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
+  if (item.kind === 'entity') return findEntityContainment(runtime, item) === undefined;
   const mount = findItemMount(runtime, item.mount);
   if (item.kind === 'lease') return item.isCertain || mount?.path !== item.mountPath || !isLeaseRevoked(runtime, item);
   if (mount !== undefined) return !isReplaced(runtime, mount, item);
-  // A new mount at the same path may accept the same login credential.
+  // A new mount at the same path may accept the same login credential, and any other mount an external one.
   return (
     item.kind !== 'login' ||
+    (item.revision === '' && listSubjectMounts(runtime, getSiblingMounts(item.mount)).length > 0) ||
     readMountTable(getRoutingState(runtime, getSiblingMounts(item.mount))).byPath.has(item.mountPath)
   );
+}
+
+/** The revision of an entity's item if its containment spares handovers. That of the entity may then spare them too. */
+export const sparingRevision = 'since';
+
+/** Returns a containment of an item's entity that was in force at or after the item's block. */
+export function findEntityContainment(runtime: StateReader, item: ContainmentItem): Containment | undefined {
+  return readBlocks(getStore(runtime), derivePrincipal(NamespaceId(item.namespace), 'entity', item.name))
+    .filter(({ releasedMs }) => releasedMs === 0 || releasedMs > item.blockedMs)
+    .filter(({ sparedUntilMs }) => sparedUntilMs === 0 || item.revision === sparingRevision)
+    .flatMap(({ key }) => readContainment(getStore(runtime), key) ?? [])
+    .at(-1);
+}
+
+/** Lists the auth mounts of a namespace whose logins record the subject of an external credential. */
+export function listSubjectMounts(runtime: StateReader, mounts: Scope['mounts']): readonly ItemMount[] {
+  return readMountTable(getRoutingState(runtime, mounts))
+    .mounts.flatMap(({ id, path }) => (path.startsWith('auth/') ? (findItemMount(runtime, id) ?? []) : []))
+    .filter(({ engine }) => engine.inventory?.findSubject !== undefined);
 }
 
 function findRevision(runtime: StateReader, { id, engine }: ItemMount, name: string): string {
@@ -116,8 +138,6 @@ export function listLogins(
 /** Returns why a login's credential may have another alias, whose entity is not blocked, or undefined if it cannot. */
 export async function explainOtherAliases(runtime: StateReader, { mount, alias }: Login): Promise<string | undefined> {
   const state = getScanState(runtime, mount.id);
-  if (alias.startsWith(serviceAliasPrefix) && (await state.keys({ prefix: rolePrefix, limit: 2 })).length > 1)
-    return "a service's job or pod has another alias in the other roles";
   const explain = mount.engine.inventory?.explainOtherAliases;
   return explain === undefined ? 'the auth method does not declare its aliases' : await explain(state, alias);
 }

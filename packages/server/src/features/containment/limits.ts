@@ -49,3 +49,5 @@ export const rotationDurationMsMax = 10_000;
 export const pageSizeMax = 1_000;
 /** Maximum length of a reason, which each dismissed item stores. */
 export const reasonLengthMax = 256;
+/** Maximum other entities of one credential that a search lists. One item stands for the rest. */
+export const otherEntitiesMax = 100;

@@ -20,17 +20,26 @@ import { rotationDurationMsMax } from './limits.ts';
 import { checkScan, evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
 import { getStore, listItems } from './store.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
+import { findLateItems } from './other-entities.ts';
+import type { FlushMembers } from '../inventory/uses/evidence.ts';
+
+interface DismissOptions {
+  readonly items: readonly string[];
+  readonly reason: string;
+  readonly flushMembers: FlushMembers;
+}
 
 /** Dismisses items by ID or path. A path that is in several lists is ambiguous. */
 export async function dismissItems(
   runtime: Runtime,
   call: Call,
   containment: Containment,
-  { items: names, reason }: { readonly items: readonly string[]; readonly reason: string },
+  { items: names, reason, flushMembers }: DismissOptions,
 ): Promise<Decision<TokenFact>> {
   const { key } = containment;
   const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
+  stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   const open = new Set(await filterOpenItems(runtime, call, stored));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
@@ -108,7 +117,12 @@ async function rotateAccount(runtime: Runtime, call: Call, item: ContainmentItem
 }
 
 /** Allows new logins of a contained principal. */
-export async function release(runtime: Runtime, call: Call, containment: Containment): Promise<Decision<TokenFact>> {
+export async function release(
+  runtime: Runtime,
+  call: Call,
+  containment: Containment,
+  flushMembers: FlushMembers,
+): Promise<Decision<TokenFact>> {
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
@@ -125,13 +139,19 @@ export async function release(runtime: Runtime, call: Call, containment: Contain
       'failed-precondition',
       `the old credential could log in again; first replace or dismiss ${logins.join(', ')}`,
     );
+  // The logins after a release have a new credential, so the status stops searching them.
+  const stored = await listItems(runtime, containment);
+  const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
   const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
     .filter((block) => block.key !== key && block.releasedMs === 0 && !isRetirement(block))
     .map((block) => `The containment ${parseContainmentKey(block.key).id} still blocks this principal.`);
   return {
-    facts: [{ type: 'containmentReleased', ...released }],
+    facts: [
+      { type: 'containmentItemsStored', key, items },
+      { type: 'containmentReleased', ...released },
+    ],
     events: [buildEvent('release', containment)],
     reply: {
       data: { containment: formatContainment(runtime, call, { ...containment, release: released }) },

@@ -20,6 +20,7 @@ import { dismissItems, release, rotateAccounts } from './remedies.ts';
 import { formatContainment, readStatus } from './status.ts';
 import { scanContainments } from './store.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
+import { listUnscannedServices } from './suspension-monitor.ts';
 
 const route = createRouteFactory<TokenFact>();
 const common = {
@@ -51,7 +52,10 @@ const containFields = refuseNulls({
     default: '',
   }),
   reason,
-  force: booleanField({ description: "Allow a containment that blocks the request's own token", default: false }),
+  force: booleanField({
+    description: "Allow a containment that blocks the request's own token, or of an unknown token or secret ID",
+    default: false,
+  }),
 });
 
 /** Returns the routes. They use the token store's state. */
@@ -77,21 +81,21 @@ export function containmentRoutes(runtime: Runtime, flushMembers: FlushMembers):
         fields: containFields,
         handle: async (call, fields) => {
           const sinceSeconds = fields.since.trim() === '' ? undefined : parseDuration('since', fields.since);
-          const options = { ...fields, sinceSeconds, principal: parseSelector(fields) };
+          const options = { ...fields, sinceSeconds, flushMembers, principal: parseSelector(fields) };
           if (!fields.dry_run) return await contain(runtime, call, options);
           return {
             reply: {
-              data: await runtime.withoutTracking(() => previewContainment(runtime, call, options, flushMembers)),
+              data: await runtime.withoutTracking(() => previewContainment(runtime, call, options)),
             },
           };
         },
       }),
-      ...followUpRoutes(runtime),
+      ...followUpRoutes(runtime, flushMembers),
     ],
   });
 }
 
-function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
+function followUpRoutes(runtime: Runtime, flushMembers: FlushMembers): readonly Route<TokenFact>[] {
   const find = (call: Call, fields: { readonly principal: string }): Promise<Containment> =>
     requireContainment(runtime, call, parseSelector(fields));
   const items = listField({ description: 'IDs or paths of items, or evidence', required: true, max: pageSizeMax });
@@ -102,7 +106,7 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
       summary: 'Read what remains of a containment',
       fields: refuseNulls({ principal, offset: integerField({ description: 'Entries to skip', default: 0 }), limit }),
       handle: async (call, fields) => ({
-        reply: { data: await readStatus(runtime, call, await find(call, fields), fields) },
+        reply: { data: await readStatus(runtime, call, await find(call, fields), { ...fields, flushMembers }) },
       }),
     }),
     route.reviewed({
@@ -110,7 +114,8 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
       path: 'containment/dismiss',
       summary: 'Remove items from the lists of a containment',
       fields: refuseNulls({ principal, items, reason }),
-      handle: async (call, fields) => dismissItems(runtime, call, await find(call, fields), fields),
+      handle: async (call, fields) =>
+        dismissItems(runtime, call, await find(call, fields), { ...fields, flushMembers }),
     }),
     route.reviewed({
       ...common,
@@ -133,7 +138,7 @@ function followUpRoutes(runtime: Runtime): readonly Route<TokenFact>[] {
       path: 'containment/release',
       summary: 'Allow new logins of a contained principal',
       fields: refuseNulls({ principal }),
-      handle: async (call, fields) => release(runtime, call, await find(call, fields)),
+      handle: async (call, fields) => release(runtime, call, await find(call, fields), flushMembers),
     }),
   ];
 }
@@ -151,6 +156,10 @@ async function listContainments(runtime: Runtime, call: Call, page: PageRequest)
     if (namespace === call.namespace.id && id > page.after && !byId.has(id)) byId.set(id, one);
   }
   const selected = [...byId.values()].sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, page.limit);
-  const containments = await mapYielding(selected, (one) => formatContainment(runtime, call, one));
+  const containments = await mapYielding(selected, async (one) => {
+    const summary = formatContainment(runtime, call, one);
+    const isOutdated = summary.state === 'contained' && (await listUnscannedServices(runtime, one)).length > 0;
+    return isOutdated ? { ...summary, state: 'ending' as const } : summary;
+  });
   return { containments, next: byId.size > page.limit ? (containments.at(-1)?.id ?? '') : '' };
 }

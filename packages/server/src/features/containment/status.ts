@@ -12,14 +12,16 @@ import { findScope, getCallScope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createHoldings } from '../inventory/holdings.ts';
 import { toCredentialList } from './credential-tally.ts';
-import { findItemMount, isItemOpen, listLogins } from './items.ts';
+import { findItemMount, isItemOpen, listLogins, findEntityContainment } from './items.ts';
 import { gapsListedMax } from './limits.ts';
-import type { Runtime } from '../../request/runtime.ts';
 import { readCarriedItemCount } from './carried-items.ts';
 import { countItems, getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 import { listUnscannedServices } from './suspension-monitor.ts';
 import { isPublished } from './certificate-items.ts';
+import { findLateItems } from './other-entities.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { FlushMembers } from '../inventory/uses/evidence.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -85,27 +87,33 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'review',
     'Check its definition, undo what is hostile, and run `lockstep service confirm NAME`; or delete the service.',
   ],
+  entity: [
+    'review',
+    'The same credential has logged in as this entity; for *, search the audit log. Contain the entity and resolve that containment, or dismiss this item if it is another client.',
+  ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };
 
 export async function readStatus(
-  runtime: EngineRunner & StatusReader,
+  runtime: Runtime,
   call: Call,
   containment: Containment,
-  page: Page,
+  { flushMembers, ...page }: Page & { readonly flushMembers: FlushMembers },
 ): Promise<json.ContainmentStatus> {
   // Read the scan first. A scan is stored after its items, so none of those can be missing.
   const stored = readScan(getStore(runtime), containment.key);
   const summary = formatContainment(runtime, call, containment);
   const items = await listItems(runtime, containment);
   const open = new Set(await filterOpenItems(runtime, call, items));
-  const lists = await formatLists(runtime, call, [...open], page);
+  const isLast = stored.isFinished && open.size === 0;
+  const late = isLast ? await findLateItems(runtime, call, containment, { stored: items, flushMembers }) : [];
+  const lists = await formatLists(runtime, call, [...open, ...(await filterOpenItems(runtime, call, late))], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const suspended = await listSuspendedServices(runtime, call, containment, items);
   const scan = await checkScan(runtime, containment, stored);
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
-  const accepted = items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
+  const accepted = findAcceptance(items, problems);
   const dismissed = items.filter(({ id, dismissedMs }) => dismissedMs > 0 && id !== evidenceItemId);
   const credentials = decodeScannedCredentials(hasScan ? scan : { credentialsJson: '' });
   const hasEvidence = problems.length === 0 || accepted !== undefined;
@@ -166,16 +174,36 @@ export function decodeScannedCredentials({
 }
 
 export async function filterOpenItems(
-  runtime: EngineRunner,
+  runtime: EngineRunner & StatusReader,
   call: Call,
   items: readonly ContainmentItem[],
+  { followsEntities = true }: { readonly followsEntities?: boolean } = {},
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
   const open = await mapYielding(items, async (item) => {
+    const isFollowed = followsEntities && item.kind === 'entity' && item.dismissedMs === 0;
+    const other = isFollowed ? findEntityContainment(runtime, item) : undefined;
+    if (other !== undefined) return (await hasRemainder(runtime, call, other)) ? [item] : [];
     if (!isItemOpen(runtime, item, stableMs)) return [];
     return item.kind === 'revoked-certificate' && (await isPublished(runtime, call, item)) ? [] : [item];
   });
   return open.flat();
+}
+
+/** Reports whether another containment is open. Its own entities need only be contained, because two containments can list each other. */
+async function hasRemainder(
+  runtime: EngineRunner & StatusReader,
+  call: Call,
+  containment: Containment,
+): Promise<boolean> {
+  const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
+  const items = await listItems(runtime, containment);
+  if (!isFinished || (problems.length > 0 && findAcceptance(items, problems) === undefined)) return true;
+  return (await filterOpenItems(runtime, call, items, { followsEntities: false })).length > 0;
+}
+
+function findAcceptance(items: readonly ContainmentItem[], problems: readonly string[]): ContainmentItem | undefined {
+  return items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
 }
 
 /** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */
@@ -264,7 +292,7 @@ export function listNotes(
     [true, 'A login is not blocked if it uses a password or secret ID that the principal read or set for another.'],
     [
       !isCredential,
-      'If the same password or key has logged in as another entity, at another mount or a deleted role, contain that entity too.',
+      'If the same password or key also logs in to a parent or sibling namespace, contain its entity there too.',
     ],
     [
       true,

@@ -1,6 +1,6 @@
 import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { countGroupHosts, findHostAlias, readHost } from '@lockstep/auth/identity/hosts/records';
+import { countGroupHosts, findHostAlias, isUnreported, readHost } from '@lockstep/auth/identity/hosts/records';
 import { toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import { findEntityByName } from '@lockstep/auth/identity/read-identity';
@@ -106,6 +106,11 @@ function buildReplacement(
   const before = readHost(call.state, name);
   if (before === undefined) return { facts: [], parentFacts: [] };
   requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), before));
+  if (isUnreported(call.state, before))
+    throw new LockstepError(
+      'failed-precondition',
+      `someone has logged in with the invitation of host "${name}"; if it was not your host, run lockstep contain host:${name}, and otherwise lockstep host remove ${name}`,
+    );
   if (before.expiresMs > 0 && before.group === group) return buildRemoval(runtime, call, before);
   throw new LockstepError(
     'failed-precondition',

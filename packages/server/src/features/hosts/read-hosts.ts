@@ -5,6 +5,7 @@ import {
   hostPrefix,
   readHost,
   readHostReportJson,
+  isUnreported,
 } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
@@ -94,9 +95,10 @@ function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): Enrol
     stored.links.some((link) => listBlocks(link.principal).some((block) => refusesLink(block, link)))
   )
     return 'contained';
+  const identities = getScanState(runtime, scope.mounts.identity);
+  if (isUnreported(identities, stored)) return 'unreported';
   const isRemoved = findRetirement(getStore(runtime), stored.links.at(-1)?.principal ?? '') !== undefined;
   if (isRemoved || !hasSecretId(runtime, scope, stored)) return 'revoked';
-  const identities = getScanState(runtime, scope.mounts.identity);
   if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
   return stored.expiresMs > 0 ? 'invited' : 'enrolled';
 }

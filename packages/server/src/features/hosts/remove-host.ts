@@ -1,5 +1,11 @@
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { countGroupHosts, findHostAlias, findHostEntityId, readHost } from '@lockstep/auth/identity/hosts/records';
+import {
+  countGroupHosts,
+  findHostAlias,
+  findHostEntityId,
+  readHost,
+  isUnreported,
+} from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { ParentFact } from '@lockstep/contract/delegation';
@@ -33,7 +39,10 @@ export async function removeHost(
   return { ...(await leaveGroup(runtime, call, stored, openGroup)), reply: { data } };
 }
 
-/** Removes a host that has not reported before its invitation ended. Whoever has used the token loses the secret ID. */
+/**
+ * Revokes the login of a host that has not reported before its invitation ended. The host is removed unless someone has
+ * logged in, who may be a thief.
+ */
 export async function expireInvitation(
   runtime: StateReader,
   call: Call,
@@ -42,7 +51,10 @@ export async function expireInvitation(
 ): Promise<Removal> {
   const stored = readHost(call.state, name);
   if (stored === undefined || stored.expiresMs === 0) return { facts: [], parentFacts: [] };
-  return await leaveGroup(runtime, call, stored, openGroup);
+  if (!isUnreported(call.state, stored)) return await leaveGroup(runtime, call, stored, openGroup);
+  // A report without a contact ends the invitation's timer.
+  const ended = { type: 'hostReported', name, contactMs: 0, nextReportMs: 0, reportJson: '' } as const;
+  return { ...buildRemoval(runtime, call, stored), facts: [ended] };
 }
 
 /** Like {@link buildRemoval}, and releases the group with its last host. */

@@ -19,7 +19,7 @@ import {
 } from '@lockstep/auth/token/lookup';
 import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rootNamespace, MountId } from '@lockstep/contract/ids';
+import { MountId, rootNamespace } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal, parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { Secret } from '@lockstep/contract/secret';
@@ -27,7 +27,6 @@ import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
-import { serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
@@ -46,6 +45,8 @@ import {
 import { findHolder, listEntityPrincipals } from './holder.ts';
 import { iterateCallers } from './uses/read-uses.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { type EndedCredential, findStampedLinks, isHostCaller } from './ended-principals.ts';
 
 export interface ResolvedPrincipal {
   readonly kind: 'entity' | 'login' | 'spiffe-id' | 'token' | 'secret-id' | 'certificate';
@@ -55,6 +56,8 @@ export interface ResolvedPrincipal {
   /** The entity itself, or the one that holds or requested the credential. */
   readonly entity: Entity | undefined;
   readonly token: Token | undefined;
+  /** The recorded caller of a deleted token. */
+  readonly caller?: UseCaller | undefined;
   /** The links of the credential that was found. */
   readonly links: readonly Link[];
   /** The values of `Link.principal` that stand for this principal. The first identifies it. */
@@ -81,7 +84,14 @@ const spellings = [
 type Spelling = (typeof spellings)[number];
 type Match = Omit<ResolvedPrincipal, 'foundBy'>;
 
-interface Search {
+interface SearchOptions {
+  /** Stores the members' latest uses, which may be all that remains of a deleted principal. */
+  readonly flush?: () => Promise<unknown>;
+  /** Accepts a token or secret ID of which nothing remains, if the name has a prefix. */
+  readonly acceptsUnknown?: boolean;
+}
+
+interface Search extends SearchOptions {
   readonly runtime: Authorizer & EngineRunner;
   readonly call: Call;
   readonly scope: Scope;
@@ -98,8 +108,9 @@ export async function resolvePrincipal(
   runtime: Search['runtime'],
   call: Call,
   input: Secret,
+  options: SearchOptions,
 ): Promise<ResolvedPrincipal> {
-  const found = await findPrincipals(runtime, call, input);
+  const found = await findPrincipals(runtime, call, input, options);
   if (found.length > 1)
     throw new LockstepError(
       'invalid-input',
@@ -119,12 +130,13 @@ export async function findPrincipals(
   runtime: Search['runtime'],
   call: Call,
   input: Secret,
+  options: SearchOptions = {},
 ): Promise<readonly ResolvedPrincipal[]> {
   const given = input.revealText().trim();
   const spelling = spellings.find((prefix) => given.startsWith(`${prefix}:`));
   const text = spelling === undefined ? given : given.slice(spelling.length + 1);
   if (text === '') return [];
-  const search = { runtime, call, scope: getCallScope(call), text, spelling };
+  const search = { ...options, runtime, call, scope: getCallScope(call), text, spelling };
   const found: ResolvedPrincipal[] = [];
   for (const foundBy of spelling === undefined ? spellings : [spelling]) {
     // Only a batch token is longer than a storage key.
@@ -259,30 +271,16 @@ async function findSecretIds(search: Search): Promise<readonly Match[]> {
   return matches;
 }
 
-/** Finds a principal that no longer exists, such as a revoked token, in the links of the credentials that derive from it. */
+type Candidate = Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy' | 'principals'> & {
+  readonly ended?: EndedCredential;
+};
+
+/** Finds a principal that no longer exists, in the recorded callers or in the links of what derives from it. */
 async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]> {
-  const { scope, text, spelling } = search;
-  const candidates = new Map<string, Pick<ResolvedPrincipal, 'kind' | 'name' | 'foundBy' | 'principals'>>();
-  const add = (foundBy: Spelling, kind: Match['kind'], name: string, ...principals: [string, ...string[]]): void => {
-    if ((spelling ?? foundBy) === foundBy) candidates.set(principals[0], { foundBy, kind, name, principals });
-  };
-  const accessor = deriveAccessor(Secret.fromText(text));
-  add('token', 'token', `accessor:${accessor}`, derivePrincipal(scope.id, 'token', accessor));
-  add('accessor', 'token', `accessor:${text}`, derivePrincipal(scope.id, 'token', text));
-  add('entity', 'entity', `entity:${text}`, derivePrincipal(scope.id, 'entity', text));
-  if (text.startsWith('spiffe://'))
-    add('spiffe-id', 'spiffe-id', `spiffe-id:${text}`, derivePrincipal(scope.id, 'login', text));
-  for (const { mount, name } of listLoginNames(search))
-    add(
-      'login',
-      'login',
-      `login:${removePrefix(mount.path, 'auth/')}${removeAuthPath(text, mount)}`,
-      deriveLoginPrincipal(mount, name),
-      deriveLoginPathPrincipal(mount, name),
-    );
-  for (const { mount, prefix, text: id } of listSecretIdNames(search))
-    add('secret-id', 'secret-id', prefix + id, deriveSecretIdPrincipal(mount.view, id));
-  const found: ResolvedPrincipal[] = [];
+  const candidates = new Map(listCandidates(search).map((one) => [one.principals[0], one]));
+  await search.flush?.();
+  const found = await findRecorded(search, [...candidates.values()]);
+  if (found.length > 0) return found;
   for await (const links of scanLinks(search))
     for (const [at, { principal }] of links.entries()) {
       const candidate = candidates.get(principal);
@@ -291,16 +289,63 @@ async function findDeleted(search: Search): Promise<readonly ResolvedPrincipal[]
       const match = matchCredential(search, candidate.kind, candidate.name, links.slice(0, at + 1));
       found.push({ ...match, ...candidate, entity: candidate.kind === 'token' ? match.entity : undefined });
     }
-  return found;
+  if (found.length > 0 || search.acceptsUnknown !== true || search.spelling === undefined) return found;
+  // A containment shows its name, so a token that was given as an accessor must not become one.
+  return [...candidates.values()]
+    .filter(({ ended }) => /^[\w-]{24,36}$/.test(ended?.accessor ?? ''))
+    .map((one) => ({ ...matchCredential(search, one.kind, one.name, []), ...one }));
+}
+
+/** Lists the deleted principals that a name may mean. */
+function listCandidates(search: Search): readonly Candidate[] {
+  const { scope, text, spelling } = search;
+  const candidates: Candidate[] = [];
+  const add = (kind: Spelling & Match['kind'], name: string, ...principals: readonly string[]): void =>
+    void candidates.push({ foundBy: kind, kind, name: `${kind}:${name}`, principals });
+  for (const foundBy of ['token', 'accessor'] as const) {
+    const accessor = foundBy === 'token' ? deriveAccessor(Secret.fromText(text)) : text;
+    const ended = { accessor, principal: derivePrincipal(scope.id, 'token', accessor) };
+    candidates.push({ foundBy, kind: 'token', name: `accessor:${accessor}`, principals: [ended.principal], ended });
+  }
+  add('entity', text, derivePrincipal(scope.id, 'entity', text));
+  if (text.startsWith('spiffe://')) add('spiffe-id', text, derivePrincipal(scope.id, 'login', text));
+  for (const { mount, name } of listLoginNames(search)) {
+    const shown = removePrefix(mount.path, 'auth/') + removeAuthPath(text, mount);
+    add('login', shown, deriveLoginPrincipal(mount, name), deriveLoginPathPrincipal(mount, name));
+  }
+  for (const { mount, prefix, text: accessor } of listSecretIdNames(search)) {
+    const ended = { accessor, principal: deriveSecretIdPrincipal(mount.view, accessor), mount: mount.view.id };
+    const name = prefix + accessor;
+    candidates.push({ foundBy: 'secret-id', kind: 'secret-id', name, principals: [ended.principal], ended });
+  }
+  return candidates.filter(({ foundBy }) => (spelling ?? foundBy) === foundBy);
+}
+
+/** Finds a deleted token or secret ID by its stamp, or the entities of the removed hosts with a name. */
+async function findRecorded(search: Search, candidates: readonly Candidate[]): Promise<ResolvedPrincipal[]> {
+  const { runtime, scope, text, spelling = 'host' } = search;
+  const hosts = new Set<string>();
+  for await (const caller of iterateCallers(runtime, scope.id)) {
+    if (spelling === 'host' && isHostCaller(runtime, scope, caller, text)) hosts.add(caller.entityId);
+    for (const { ended, kind, name, foundBy } of candidates) {
+      const links = ended && findStampedLinks(runtime, caller, ended);
+      if (links !== undefined)
+        return [
+          { ...matchCredential(search, kind, name, links), foundBy, caller: kind === 'token' ? caller : undefined },
+        ];
+    }
+  }
+  return [...hosts].map((id) => ({
+    ...matchCredential(search, 'entity', `entity:${id}`, [createLink(derivePrincipal(scope.id, 'entity', id), 0)]),
+    foundBy: 'host',
+  }));
 }
 
 async function* scanLinks({ runtime, call, scope }: Search): AsyncGenerator<readonly Link[]> {
   for await (const { links } of scanCredentials(runtime, call, scope)) yield links;
   for await (const { service } of scanServices(runtime, call, scope)) yield* [service.placeLinks, service.authorLinks];
-  // A team can delete its service, and with it the entity. Only the recorded uses then name that entity and its login.
-  for await (const { role, entityId, login } of iterateCallers(runtime, scope.id))
-    if (role.toLowerCase().startsWith(serviceRolePrefix))
-      yield [login, derivePrincipal(scope.id, 'entity', entityId)].map((principal) => createLink(principal, 0));
+  for await (const { entityId, login } of iterateCallers(runtime, scope.id))
+    yield [login, derivePrincipal(scope.id, 'entity', entityId)].map((principal) => createLink(principal, 0));
 }
 
 type AuthMount = Pick<MountView, 'id' | 'namespace' | 'accessor' | 'path'> & { readonly kind: string };

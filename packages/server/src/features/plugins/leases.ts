@@ -1,4 +1,3 @@
-import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import type { Call, EncodedDecision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
@@ -8,7 +7,6 @@ import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginError, PluginSecret } from '@lockstep/plugin-host/backend';
-import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { Runtime } from '../../request/runtime.ts';
@@ -22,6 +20,7 @@ import type { PluginMount } from './plugin-mount.ts';
 import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
 import { getTenantId } from '../../request/scope.ts';
 import { isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { hasRefusedLink } from '../../request/service-links.ts';
 
 /** What a plugin gets back when its lease is renewed or revoked. */
 export interface PluginLease {
@@ -93,8 +92,7 @@ export async function recordPluginLease(
 /** Throws `denied` if the caller's token has ended, or derives from a contained principal. */
 export function requireValidCaller(runtime: Runtime, { expects, owner }: CallerTerms, now: TimeMs): void {
   const isAlive = runtime.withoutTracking(() => runtime.areExpectationsMet(expects, now));
-  if (!isAlive || isBlocked(runtime.state(clusterMounts.token), () => owner.links))
-    throw new LockstepError('denied', 'permission denied');
+  if (!isAlive || hasRefusedLink(runtime, owner.links)) throw new LockstepError('denied', 'permission denied');
 }
 
 function buildLeaseChanges(

@@ -7,6 +7,8 @@ import type { AdmittedRequest } from '../admitted-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getRoutingState } from '../scope.ts';
 import type { UseObserver } from './use-recorder.ts';
+import { hashName, subjectPrefix } from '../../apply/inventory/keys.ts';
+import { findEngine } from '../../apply/mount-engines.ts';
 
 /** Records the use of an engine's route, unless the route is public and so needs no policy. */
 export function recordRequestUse(
@@ -38,6 +40,8 @@ export function recordLoginUse(
 ): void {
   const mount = readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(token.loginMount);
   if (mount === undefined) return;
+  const { findSubject } = findEngine({ class: 'auth', kind: mount.kind })?.inventory ?? {};
+  const subject = (login?.alias && findSubject?.({ payload: login.payload, alias: login.alias.name })) ?? '';
   runtime.uses.record({
     token,
     scope,
@@ -45,7 +49,7 @@ export function recordLoginUse(
     capability: 'login',
     nowMs: call.now,
     address: call.from?.address ?? '',
-    detail: login?.credentialAccessor,
+    detail: subject === '' ? login?.credentialAccessor : subjectPrefix + hashName(subject),
     // A login that awaits its second factor does not keep the accessor.
     isMerged: builtIn?.kind === 'validate-mfa' && mount.kind === 'approle',
   });

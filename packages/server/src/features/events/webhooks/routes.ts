@@ -28,7 +28,8 @@ function buildRoutes(runtime: TokenVerifier): readonly Route<WebhookFact>[] {
       fields: {},
       handle: ({ state }) => ({ reply: { data: { keys: readWebhookNames(state).toSorted() } } }),
     }),
-    route.harmless({
+    // The URL can be a credential, as that of a chat service is.
+    route.reviewed({
       ...itemRoute,
       operation: 'read',
       summary: "Read a webhook's settings and delivery status",

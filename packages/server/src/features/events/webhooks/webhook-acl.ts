@@ -8,9 +8,8 @@ import type { UseObserver } from '../../../request/inventory/use-recorder.ts';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { getEventDataPath } from '../published-event.ts';
 import { issuedTokenCodec } from '@lockstep/auth/token/facts.generated';
-import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { getTokenLinks } from '@lockstep/auth/token/links';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { hasRefusedLink } from '../../../request/service-links.ts';
 
 /**
  * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
@@ -37,7 +36,7 @@ function getSubscribePath({ types }: Webhook): string {
 
 function resolveOwnerAcl(runtime: TokenVerifier, webhook: Webhook): Acl | undefined {
   const owner = { ...webhook, namespace: '', id: '', accessor: '' };
-  if (isBlocked(runtime.state(clusterMounts.token), () => getTokenLinks(owner))) return undefined;
+  if (hasRefusedLink(runtime, getTokenLinks(owner))) return undefined;
   try {
     return resolvePermissions(runtime, owner, rootScope)?.acl;
   } catch (error) {

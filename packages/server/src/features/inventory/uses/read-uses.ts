@@ -17,6 +17,7 @@ import {
   namespaceUsesPrefix,
   parseCallerId,
   pathUsesPrefix,
+  subjectPrefix,
 } from '../../../apply/inventory/keys.ts';
 import { readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
@@ -49,6 +50,8 @@ export interface Use {
   readonly eventType: string;
   /** The accessor of a login's secret ID, or empty. */
   readonly credentialAccessor: string;
+  /** The hashed result of `EngineInventory.findSubject` for a login, or empty. */
+  readonly subject: string;
   /** Milliseconds since the Unix epoch. The last use was less than `useResolutionMs` later. */
   readonly lastMs: number;
   /** The client's address at `lastMs`. Empty for a webhook. */
@@ -160,7 +163,8 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
     isMerged,
     isForwarded: detail === 'forwarded',
     eventType: capability === 'subscribe' ? detail : '',
-    credentialAccessor: capability === 'login' ? detail : '',
+    credentialAccessor: capability === 'login' && !detail.startsWith(subjectPrefix) ? detail : '',
+    subject: capability === 'login' && detail.startsWith(subjectPrefix) ? detail : '',
     lastMs: correctEnd(stored.lastMs, { byMs: state.rewoundMs(key), toMs: getRewoundToMs(runtime) }),
     address,
     revision,

@@ -1,4 +1,4 @@
-import { verifyLinks } from '@lockstep/auth/token/signed-links';
+import { verifyClaimLinks } from '@lockstep/auth/token/signed-links';
 import type { LoginGrant } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { provenanceClaim } from '@lockstep/contract/provenance';
@@ -24,7 +24,7 @@ export function listPresentedLinks(
   const { texts, certificate } = getPresented(admitted);
   return [
     ...(grant.provenance ?? []),
-    ...texts.flatMap((text) => readJwtLinks(runtime, text)),
+    ...texts.flatMap((text) => verifyClaimLinks(runtime.state(clusterMounts.token), parseClaims(text))),
     ...(certificate === undefined
       ? []
       : listChainLinks(runtime, admitted.scope, certificate, grant.issuers ?? admitted.call.from?.authorities ?? [])),
@@ -48,14 +48,6 @@ function getPresented({ call: { from }, fields }: AdmittedRequest): {
   const bearerToken = from instanceof NetworkOrigin && from.wasBearerTokenRead ? from.bearerToken : undefined;
   const values = new Set<unknown>([...Object.values(fields), bearerToken?.revealText()]);
   return { texts: [...values].filter((value) => typeof value === 'string'), certificate };
-}
-
-function readJwtLinks(runtime: StateReader, text: string): readonly Link[] {
-  const claims = parseClaims(text);
-  if (!isObject(claims)) return [];
-  const { sub, exp, [provenanceClaim]: signed } = claims;
-  if (typeof sub !== 'string' || typeof exp !== 'number' || typeof signed !== 'string') return [];
-  return verifyLinks(runtime.state(clusterMounts.token), signed, { sub, exp });
 }
 
 function parseClaims(text: string): unknown {

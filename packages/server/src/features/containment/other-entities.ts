@@ -1,0 +1,116 @@
+// Finds the other entities as which a contained entity's credential has logged in. They are listed instead of blocked, because
+// clients can share a subject. See "Other entities" in docs/design/containment.md.
+import { readScan } from '@lockstep/auth/token/containment/records';
+import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import { serviceRolePrefix } from '@lockstep/service/names';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { getCallScope, type Scope } from '../../request/scope.ts';
+import { scanScopes } from '../inventory/credentials.ts';
+import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
+import { iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
+import { createItem, findItemMount, listSubjectMounts, sparingRevision } from './items.ts';
+import { otherEntitiesMax } from './limits.ts';
+import { getStore } from './store.ts';
+
+/**
+ * Searches the recorded logins of a namespace and its descendants.
+ *
+ * @returns An item for each other entity, and the IDs of the mounts at which the principal has a recorded subject.
+ */
+export async function findOtherEntities(
+  runtime: StateReader,
+  top: Scope,
+  containment: Containment,
+): Promise<{ readonly items: readonly ContainmentItem[]; readonly tracedMounts: ReadonlySet<string> }> {
+  const [subjects, tracedMounts] = [new Set<string>(), new Set<string>()];
+  if (containment.kind !== 'entity' && containment.kind !== 'login') return { items: [], tracedMounts };
+  const principals = new Set(containment.principals);
+  const isContained = (namespace: string, entityId: string): boolean =>
+    principals.has(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
+  const isOwn = (caller: UseCaller): boolean =>
+    principals.has(caller.login) ||
+    [caller.entityId, getLoginEntityId(caller)].some((id) => isContained(caller.namespace, id));
+  for await (const { caller, subject, isMerged } of iterateLogins(runtime, top)) {
+    if (!isOwn(caller) || (subject === '' && !isMerged)) continue;
+    subjects.add(subject);
+    tracedMounts.add(caller.loginMount);
+  }
+  const items = new Map<string, ContainmentItem>();
+  for await (const scope of subjects.size === 0 ? [] : scanScopes(runtime, top))
+    for await (const use of iterateLogins(runtime, scope)) {
+      const { caller, subject, isMerged } = use;
+      const isBlocked = caller.linkedEntities.some(
+        (one) => !one.isHandedOver && isContained(one.namespace, one.entityId),
+      );
+      if (!isMerged && (subject === '' || !subjects.has(subject) || isOwn(caller) || isBlocked)) continue;
+      const item =
+        isMerged || items.size >= otherEntitiesMax
+          ? createUnknownLoginsItem(runtime, top, containment)
+          : createEntityItem(runtime, use, containment);
+      items.set(item.id, item);
+    }
+  return { items: [...items.values()], tracedMounts };
+}
+
+/** Returns the items for the logins after the last scan. An external credential works until its own system has revoked it. */
+export async function findLateItems(
+  runtime: Runtime,
+  call: Call,
+  containment: Containment,
+  { stored, flushMembers }: { readonly stored: readonly ContainmentItem[]; readonly flushMembers: FlushMembers },
+): Promise<readonly ContainmentItem[]> {
+  const logins = stored.filter(
+    ({ kind, mount }) => kind === 'login' && findItemMount(runtime, mount)?.engine.inventory?.findSubject !== undefined,
+  );
+  if (logins.length === 0 || containment.release !== undefined) return [];
+  const scope = getCallScope(call);
+  const { gaps } = readEvidence(runtime, scope, await runtime.withoutTracking(flushMembers), { withDescendants: true });
+  const { scannedMs, startedMs, problems } = readScan(getStore(runtime), containment.key);
+  const revokedMs = Math.max(...logins.map(({ dismissedMs }) => dismissedMs));
+  // The evidence reports the gaps that the scan has seen.
+  const hasGap = gaps.some(
+    ({ fromMs, toMs }) => fromMs <= revokedMs && (fromMs > startedMs || (toMs > scannedMs && problems.length === 0)),
+  );
+  const { items } = await findOtherEntities(runtime, scope, containment);
+  const late = new Map(
+    [...items, ...(hasGap ? [createUnknownLoginsItem(runtime, scope, containment)] : [])].map((item) => [
+      item.id,
+      item,
+    ]),
+  );
+  for (const { id } of stored) late.delete(id);
+  return [...late.values()];
+}
+
+async function* iterateLogins(runtime: StateReader, scope: Scope): AsyncGenerator<Use> {
+  for (const { path } of listSubjectMounts(runtime, scope.mounts))
+    for await (const use of iterateUsesOfPath(runtime, scope, `${path}login`))
+      if (use.capability === 'login') yield use;
+}
+
+/** A service's token has the service's entity, and links that of its job or service account. */
+function getLoginEntityId({ role, entityId, linkedEntities, namespace }: UseCaller): string {
+  const last = linkedEntities.at(-1);
+  const isService = role.toLowerCase().startsWith(serviceRolePrefix);
+  return isService && last?.isHandedOver === false && last.namespace === namespace ? last.entityId : entityId;
+}
+
+function createEntityItem(
+  runtime: StateReader,
+  { scope, caller, lastMs }: Use,
+  { blockedMs, sparedUntilMs }: Containment,
+): ContainmentItem {
+  const name = getLoginEntityId(caller);
+  const fields = { kind: 'entity', name, path: `identity/entity/id/${name}`, isCertain: true, lastUsedMs: lastMs };
+  const revision = sparedUntilMs > 0 ? sparingRevision : '';
+  return createItem(runtime, { scope, mount: undefined }, { ...fields, blockedMs, revision });
+}
+
+function createUnknownLoginsItem(runtime: StateReader, scope: Scope, { blockedMs }: Containment): ContainmentItem {
+  return createItem(runtime, { scope, mount: undefined }, { kind: 'entity', path: 'identity/entity/id/*', blockedMs });
+}

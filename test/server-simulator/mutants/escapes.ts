@@ -1,0 +1,50 @@
+import type { ServerMutant } from '../mutant.ts';
+
+export const mutants: readonly ServerMutant[] = [
+  {
+    name: 'ended-token-has-no-caller',
+    invariant: 'escape/incomplete-evidence',
+    workloads: ['escapes'],
+    patches: [
+      { module: '/inventory/ended-principals.ts', from: 'readStampMs(salt, accessor, caller.id)', to: 'undefined' },
+    ],
+  },
+  {
+    name: 'other-entity-is-not-listed',
+    invariant: 'escape/works',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/other-entities.ts', from: 'subjects.add(subject);', to: '' }],
+  },
+  {
+    name: 'descendants-without-entity-are-not-listed',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/item-finder.ts', from: ' || this.#hasAncestorInSeries(caller)', to: '' }],
+  },
+  {
+    name: 'svids-are-not-listed',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/items.ts', from: 'return stableMs < item.validUntilMs;', to: 'return false;' }],
+  },
+  {
+    name: 'approved-service-needs-no-confirmation',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/items.ts', from: 'return isUnconfirmed(runtime, item);', to: 'return false;' }],
+  },
+  {
+    name: 'intercepted-host-stays-invited',
+    invariant: 'escape/hidden-host',
+    workloads: ['escapes'],
+    patches: [{ module: '/hosts/read-hosts.ts', from: "return 'unreported';", to: "return 'invited';" }],
+  },
+  {
+    name: 'replaced-secret-stays-listed',
+    invariant: 'escape/never-resolved',
+    workloads: ['escapes'],
+    patches: [
+      { module: '/containment/items.ts', from: 'return !isReplaced(runtime, mount, item);', to: 'return true;' },
+    ],
+  },
+];
