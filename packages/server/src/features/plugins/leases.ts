@@ -21,6 +21,7 @@ import { retryConflicts } from '../../request/conflicts/conflict-retrier.ts';
 import { getTenantId } from '../../request/scope.ts';
 import { isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { hasRefusedLink } from '../../request/service-links.ts';
+import { clusterMounts } from '@lockstep/storage/mounts';
 
 /** What a plugin gets back when its lease is renewed or revoked. */
 export interface PluginLease {
