@@ -50,6 +50,8 @@ export type ObjectReference = {
   readonly name: string;
   /** The login name or SPIFFE ID of an entity whose `name` is generated. Show it instead of `name`. */
   readonly login_name?: string;
+  /** The service or host group whose login role this is. Show it instead of `name`. */
+  readonly derived_from?: { readonly kind: 'service' | 'host group'; readonly name: string };
   /** For example `identity/entity/id/ID`, `auth/approle/role/web`, `sys/policies/acl/web` or `auth/token/accessors/ACCESSOR`. */
   readonly path: string;
 };
@@ -124,6 +126,23 @@ export type PathGrant = {
   readonly rules: readonly ReportedRule[];
 };
 
+/** One way to obtain the access of another principal. */
+export type ChainStep = {
+  readonly kind: 'logs-in-as' | 'can-issue' | 'runs' | 'can-redefine';
+  /** Completes "can …", and is followed by the name of `to`. For example `create a secret ID for`. */
+  readonly action: string;
+  /** Where to send the request. `*` stands for a name that the client chooses. The path of `logs-in-as` is empty. */
+  readonly namespace: string;
+  readonly path: string;
+  /** Null if the request can give any access in `namespace`. */
+  readonly to: ObjectReference | null;
+  /** Each completes "only if …". */
+  readonly conditions: readonly string[];
+};
+
+/** How a principal can obtain capabilities that its own policies do not grant. A chain without any condition can be followed. */
+export type AccessChain = Omit<PathGrant, 'rules'> & { readonly steps: readonly ChainStep[] };
+
 /** `GET sys/access/path`. The path may start with a descendant namespace, and may omit the `data/` of a KV secret. */
 export type PathRequest = ReportRequest & { readonly path: string };
 
@@ -137,6 +156,12 @@ export type PathReport = Report & {
   /** For a `folder`, `did` covers all paths below it, and `can` has those who can use any path below it. */
   readonly target: 'secret' | 'missing-secret' | 'folder' | 'path';
   readonly can: Page<PathGrant>;
+  /** Who can obtain the access of a principal in `can`. Chains without conditions come first, and those of administrators last. */
+  readonly indirect: Page<AccessChain>;
+  /** Who may be able to obtain any access in the namespace, for example by writing a policy. Their only capability is `any`. */
+  readonly administrators: Page<AccessChain>;
+  /** False if further chains may exist, for example through a plugin. A note gives the reason. */
+  readonly are_chains_complete: boolean;
   /** The latest first. */
   readonly did: Page<ReportedUse>;
   /** Set for a versioned KV secret. */
@@ -185,6 +210,9 @@ export type PrincipalReport = Report & {
   readonly policies: Page<PolicyAssignment & { readonly exists: boolean }>;
   /** The rules of those policies, including denials. */
   readonly can: Page<ReportedRule>;
+  /** The chains to the roles, entities, groups and namespaces whose access it can obtain. Empty for the root policy. */
+  readonly can_become: Page<Pick<AccessChain, 'steps'>>;
+  readonly are_chains_complete: PathReport['are_chains_complete'];
   /** The latest first. For a group or role, the uses of its members. For a policy, the uses that its rules decide. */
   readonly did: Page<ReportedUse>;
   /** Empty for a group or policy. */

@@ -1,6 +1,7 @@
 // What routes and engines declare for the access inventory and for containment. An omitted declaration means unknown.
 import type { RemainingItem } from './containment-reports.ts';
 import type { ReadableState } from './state.ts';
+import type { EngineEdges } from './engine-edges.ts';
 
 /** What a request to a route uses, discloses and issues. */
 export interface RouteDeclaration {
@@ -100,6 +101,7 @@ export interface EngineInventory {
     state: ReadableState,
     plugin: { readonly name: string; readonly version: string },
   ) => Promise<boolean>;
+  readonly edges?: EngineEdges;
   /** Set by an engine that stores key-value secrets. */
   readonly secrets?: SecretCatalog;
 }

@@ -86,6 +86,7 @@ import { vaultFields } from './vault-fields.ts';
 import { certificateStore } from './certificates/credential-store.ts';
 import { issuesWithRole } from './inventory.ts';
 import { listMountReferences } from './settings/mount-references.ts';
+import { declareEdges } from './edges.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -241,9 +242,12 @@ export const pki: Engine = defineEngine<PkiFact>({
   kind: 'pki',
   description: 'certificate authorities',
   isWorkerSafe: true,
+  inventory: {
+    listMountReferences,
+    edges: declareEdges([...issuanceRoutes, ...caRoutes, ...celRoutes, ...acmeRoutes]),
+  },
   irreplaceableLists: { keys: 'private keys', issuers: 'issuers', certs: 'certificates', eab: 'ACME account keys' },
   facts: pkiFacts,
-  inventory: { listMountReferences },
   standby: {
     // biome-ignore format: a list of globs
     ordinaryWrites: ['*issue/:role', '*issue-many/*', '*sign/:role', '*sign-*', '*acme/new-eab', 'trust-bundle/report', 'tidy*'],

@@ -27,7 +27,8 @@ export function findNeedObstacle(
   return checks.every((check) => check.acl.allows(check.path, capability, given)) ? undefined : 'constrained';
 }
 
-function hasConstraints(rule: Rule | undefined): boolean {
+/** Reports whether a rule limits parameters or requires wrapping. A list of event types does not count. */
+export function hasConstraints(rule: Rule | undefined): boolean {
   if (rule?.constraints === undefined) return false;
   const { allowed, denied, required, minWrappingSeconds, maxWrappingSeconds } = rule.constraints;
   return allowed.size + denied.size + required.length + minWrappingSeconds + maxWrappingSeconds > 0;

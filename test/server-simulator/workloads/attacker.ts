@@ -1,8 +1,8 @@
 // An attacker steals the token of a team's member or of a host, and tries random requests with whatever it obtains.
-// Invariants: it reads only what the team may delegate. After its containment nothing that it obtained works, except
+// Invariants: it reads only what the team may delegate, and what the reports predicted. After its containment nothing that it obtained works, except
 // the jobs that an owner record covers, and the status lists its reads.
 import type { SeededRandom } from '../../simulator/random.ts';
-import type { Response } from '../client.ts';
+import type { Interval, Response } from '../client.ts';
 import {
   allowTeam,
   enableJobs,
@@ -16,6 +16,8 @@ import {
 import { recordBlock, releaseAll, Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
 import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+import type { PathReport } from '@lockstep/contract/access-reports';
+import { isDurable } from '../script.ts';
 
 interface HeldToken {
   readonly token: string;
@@ -32,6 +34,8 @@ interface Attacker {
   readonly hasRecord: boolean;
   /** What an operator may name to contain the attacker. */
   readonly principals: readonly string[];
+  /** The secrets whose reports did not list the victim before the attack, and the time from its creation to those reports. */
+  readonly prediction: Interval & { readonly unreachable: readonly string[] };
   readonly suspect: Suspect;
   readonly tokens: HeldToken[];
   /** The acknowledged definitions. They only guide the choice of arguments. */
@@ -141,7 +145,7 @@ async function steal(
   random: SeededRandom,
 ): Promise<Attacker> {
   const { world, team, hasRecord } = victim;
-  const { write } = world;
+  const [{ write }, sentMs] = [world, performance.now()];
   await write(`auth/lab/role/${team}`, {
     role_id: team,
     token_policies: 'lab-robot',
@@ -169,12 +173,27 @@ async function steal(
     ...victim,
     principals,
     services,
+    prediction: {
+      unreachable: await listUnreachable(world, host?.entityId ?? auth.entity_id),
+      sentMs,
+      receivedMs: performance.now(),
+    },
     suspect: new Suspect(world),
     tokens: [],
     action: 'none',
   };
   await obtain(attacker, token, { holder: host === undefined ? 'member' : 'host', source: team });
   return attacker;
+}
+
+async function listUnreachable({ read }: World, entityId: string): Promise<readonly string[]> {
+  const unreachable: string[] = [];
+  for (const path of secrets) {
+    const { can, indirect } = (await read<PathReport>('sys/access/path', { path, limit: 1_000 })).data;
+    const own = [...can.items, ...indirect.items].filter(({ principal }) => principal.path.endsWith(entityId));
+    if (!own.some(({ capabilities }) => capabilities.includes('read'))) unreachable.push(path);
+  }
+  return unreachable;
 }
 
 /** Contains an attacker. A later call may confirm its service, or remove its job from the owner record. */
@@ -211,6 +230,8 @@ async function obtain(
     if (!(await world.call('read', path, {}, { token })).ok) continue;
     suspect.reads.push({ path, sources: [source] });
     if (!readable[holder].includes(path)) world.fail(`escalation/${path}`, `a ${holder} token of ${source}`);
+    else if (attacker.prediction.unreachable.includes(path) && isDurable(world, attacker.prediction))
+      world.fail('who-can/missing', `${path}, which a ${holder} token of ${source} has read`);
   }
 }
 

@@ -3,6 +3,8 @@ import { type EngineInventory, type Exposure, unknownTtl } from '@lockstep/contr
 import { rolePrefix } from '../roles/role-name.ts';
 import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { accessorIndexKey } from './keys.ts';
+import type { EdgeRequest } from '@lockstep/contract/engine-edges';
+import type { JsonObject } from '@lockstep/contract/json';
 
 /** A role ID is a credential if its role needs no secret ID. */
 export const roleIdExposure: Exposure = {
@@ -13,6 +15,7 @@ export const roleIdExposure: Exposure = {
 };
 
 export const inventory: EngineInventory = {
+  edges: { listRoleRequests },
   findRevision: (state, name) => {
     const role = appRoles.find(state, name);
     return hash('sha256', role?.needsSecretId === false ? role.roleId : '', 'base64');
@@ -30,3 +33,30 @@ export const inventory: EngineInventory = {
     return role !== undefined && state.get(accessorIndexKey(role.uid, accessor)) !== undefined;
   },
 };
+
+function listRoleRequests(name: string, role: JsonObject): readonly EdgeRequest[] {
+  const roleId = `role/${name}/role-id`;
+  if (role['bind_secret_id'] === false)
+    return [
+      { kind: 'can-issue', path: roleId, action: 'read the role ID of', isRead: true },
+      { kind: 'can-redefine', path: roleId, action: 'set the role ID of' },
+    ];
+  const issue = {
+    kind: 'can-issue',
+    action: 'create a secret ID for',
+    condition: 'it knows the role ID',
+    conditionPath: roleId,
+  } as const;
+  return [
+    ...[`role/${name}/secret-id`, `role/${name}/custom-secret-id`, `import/secret-ids/${name}`].map((path) => ({
+      ...issue,
+      path,
+    })),
+    {
+      kind: 'can-redefine',
+      path: `role/${name}/bind-secret-id`,
+      action: 'write',
+      condition: 'it knows the role ID, and the role has bound addresses',
+    },
+  ];
+}

@@ -28,6 +28,7 @@ import { awsRoles, formatRole, roleFields, writeRole } from './roles.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
 import { explainOtherAliases } from './other-aliases.ts';
+import { declareTrustSettings } from '@lockstep/contract/engine-edges';
 
 const route = createRouteFactory<AwsFact>();
 const nameFields = { role: roleNameField };
@@ -64,6 +65,7 @@ export const aws: Engine = defineEngine<AwsFact>({
   facts: awsFacts,
   inventory: {
     findSubject: ({ payload }) => `aws ${awsLoginCodec.decode(payload).uniqueId}`,
+    edges: { trustSettings: declareTrustSettings('config/*') },
     explainOtherAliases,
   },
   vaultFields,

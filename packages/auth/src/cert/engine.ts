@@ -10,8 +10,9 @@ import { type CertFact, certFacts } from './facts.generated.ts';
 import { checkOcspStatus } from './check-ocsp.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
-import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './roles.ts';
+import { certRoles, certRoleFields, formatCertRole, tryParseCertificates, writeCertRole } from './roles.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
+import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
 
 const route = createRouteFactory<CertFact>();
 const nameFields = { name: roleNameField };
@@ -26,6 +27,15 @@ export const cert: Engine = defineEngine<CertFact>({
     findSubject: ({ alias }) => (isFingerprint(alias) ? '' : `cert ${alias}`),
     explainOtherAliases: (_state, alias) =>
       isFingerprint(alias) ? 'a certificate without a name has another alias after each renewal' : undefined,
+    edges: {
+      findTrust:
+        async ({ state }) =>
+        (name) => ({
+          signers: tryParseCertificates(certRoles.find(state, name)?.certificate ?? '').flatMap(({ raw }) =>
+            listKeyIdentifiers(raw).slice(0, 1),
+          ),
+        }),
+    },
   },
   vaultFields: [aliasMetadataRule],
   routes: [

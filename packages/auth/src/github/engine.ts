@@ -11,6 +11,7 @@ import { type GithubFact, githubFacts, githubLoginCodec } from './facts.generate
 import { githubTokenLengthMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { mappingRoutes } from './mappings.ts';
+import { declareTrustSettings } from '@lockstep/contract/engine-edges';
 
 const route = createRouteFactory<GithubFact>();
 const token = textField({ description: 'GitHub personal access token', default: '', max: githubTokenLengthMax });
@@ -32,6 +33,7 @@ export const github: Engine = defineEngine<GithubFact>({
   facts: githubFacts,
   inventory: {
     findSubject: ({ payload }) => githubLoginCodec.decode(payload).subject,
+    edges: { trustSettings: declareTrustSettings() },
     explainOtherAliases: () => 'a GitHub user can change their user name, which is the alias',
   },
   vaultFields: [aliasMetadataRule],

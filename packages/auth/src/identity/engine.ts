@@ -28,6 +28,7 @@ import {
 } from './read-identity.ts';
 import { formatEntity, formatGroup } from './replies.ts';
 import { findClient } from './provider/records.ts';
+import { edges } from './edges.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const lookupFields = {
@@ -62,6 +63,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
   description: 'identity store',
   facts: identityFacts,
   inventory: {
+    edges,
     findRevision: (state, name) => hash('sha256', findClient(state, name)?.clientSecret.reveal() ?? '', 'base64'),
   },
   standby: {

@@ -24,6 +24,7 @@ import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
 import type { ReadableState } from '@lockstep/contract/state';
+import { edges } from './edges.ts';
 
 const route = createRouteFactory<JwtFact>();
 const nameFields = { name: roleNameField };
@@ -87,6 +88,7 @@ const common = {
       return [jwksUrl, discoveryUrl, ...jwksPairs.map(({ url }) => url)].map((target) => ({ target }));
     },
     findSubject: ({ payload }: { readonly payload: Uint8Array }) => jwtLoginCodec.decode(payload).subject,
+    edges,
     explainOtherAliases: (state: ReadableState) => jwtRoles.explainDifference(state, 'userClaim', 'user_claim'),
   },
   vaultFields,

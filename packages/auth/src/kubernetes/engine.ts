@@ -17,6 +17,7 @@ import { reviewToken } from './authenticate-account.ts';
 import { fetchPublicKeys } from '../signed-token/remote-document.ts';
 import { roleFields, formatRole, kubernetesRoles, writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
+import { declareTrustSettings } from '@lockstep/contract/engine-edges';
 
 const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
@@ -48,6 +49,7 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   facts: kubernetesFacts,
   inventory: {
     findSubject: ({ payload }) => `kubernetes ${kubernetesLoginCodec.decode(payload).accountUid}`,
+    edges: { trustSettings: declareTrustSettings() },
     explainOtherAliases: (state) => kubernetesRoles.explainDifference(state, 'aliasNameSource', 'alias_name_source'),
   },
   vaultFields: [aliasMetadataRule],

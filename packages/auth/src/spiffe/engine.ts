@@ -10,6 +10,7 @@ import { configFields, findConfig, readConfig, refreshBundle, writeConfig } from
 import { type SpiffeauthFact, spiffeauthFacts } from './facts.generated.ts';
 import { logIn, loginFields, renewLogin } from './log-in.ts';
 import { formatRole, roleFields, spiffeRoles, writeRole } from './roles.ts';
+import { edges } from './edges.ts';
 
 const route = createRouteFactory<SpiffeauthFact>();
 const nameFields = { name: roleNameField };
@@ -32,6 +33,7 @@ export const spiffeAuth: Engine = defineEngine<SpiffeauthFact>({
   irreplaceableLists: {},
   facts: spiffeauthFacts,
   inventory: {
+    edges,
     listMountReferences: (state) =>
       [findConfig(state)?.mount, findConfig(state)?.source?.endpointUrl].map((target = '') => ({ target })),
     explainOtherAliases: () => undefined,

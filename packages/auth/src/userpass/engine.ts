@@ -16,6 +16,7 @@ import { tokenFormFields } from '../roles/token-form-fields.ts';
 
 const route = createRouteFactory<UserpassFact>();
 const usernameFields = { username: userFields.username };
+const passwordReset = { kind: 'can-redefine', action: 'reset the password of' } as const;
 
 export const userpass: Engine = defineEngine<UserpassFact>({
   class: 'auth',
@@ -24,6 +25,16 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   irreplaceableLists: { users: 'passwords' },
   facts: userpassFacts,
   inventory: {
+    edges: {
+      listRoleRequests: (name) => [
+        ...[`users/${name}/password`, `users/${name}`].map((path) => ({
+          ...passwordReset,
+          path,
+          fields: ['password', 'password_hash'],
+        })),
+        { ...passwordReset, path: `import/passwords/${name}`, condition: 'the import may replace the password' },
+      ],
+    },
     findRevision: (state, name) => hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64'),
     explainOtherAliases: () => undefined,
     findLogin: (state, name) => ({

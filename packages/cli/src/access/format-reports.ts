@@ -1,4 +1,6 @@
 import type {
+  AccessChain,
+  ChainStep,
   Page,
   PathReport,
   PolicyAssignment,
@@ -27,25 +29,51 @@ export function formatPathReport(report: PathReport): string {
   const name = report.namespace + report.display_path;
   return [
     formatLines([
-      `${name}: ${formatCount(can.total, 'principal')} with access; ${summarizeUses(did)}${qualify(report)}.`,
+      `${name}: ${formatCount(can.total, 'principal')} with access${summarizeChains(report)}; ${summarizeUses(did)}${qualify(report)}.`,
       describePath(report),
       current === null || current.not_read_by.total === 0
         ? ''
         : `No read of version ${current.version} is recorded for ${formatCount(current.not_read_by.total, 'earlier reader')}. See lockstep access outdated.`,
     ]),
     formatSection('Who did', did, buildUseColumns(name)),
-    formatSection(
-      'Who can',
-      can,
-      {
-        Principal: ({ principal }) => formatReference(principal),
-        Capabilities: ({ capabilities }) => capabilities.join(','),
-        'Depends on': ({ conditions }) => conditions.join(','),
-      },
-      ({ rules }) => rules.map((one) => `${formatAssignment(one)}: ${one.rule}`),
+    formatSection('Who can', can, chainColumns, ({ rules }) =>
+      rules.map((one) => `${formatAssignment(one)}: ${one.rule}`),
     ),
+    formatSection('Who can, through another principal', report.indirect, chainColumns, listChainLines),
+    formatSection('Administrators', report.administrators, { ...chainColumns, Capabilities: () => '' }, listChainLines),
     `\n${formatEvidence(report)}`,
   ].join('');
+}
+
+const chainColumns: Columns<Omit<AccessChain, 'steps'>> = {
+  Principal: ({ principal }) => formatReference(principal),
+  Capabilities: ({ capabilities }) => capabilities.join(','),
+  'Depends on': ({ conditions }) => conditions.join(','),
+};
+
+function summarizeChains({ indirect, administrators, are_chains_complete: isComplete }: PathReport): string {
+  return [
+    indirect.total === 0 ? '' : `, ${indirect.total} through another principal`,
+    administrators.total === 0 ? '' : `, ${formatCount(administrators.total, 'administrator')}`,
+    isComplete ? '' : ', and possibly others',
+  ].join('');
+}
+
+function listChainLines({ steps }: Pick<AccessChain, 'steps'>): readonly string[] {
+  return steps.flatMap((step, at) => [
+    `${at === 0 ? 'can' : 'then'} ${formatStep(step)}`,
+    ...step.conditions.map((condition) => `  only if ${condition}`),
+  ]);
+}
+
+function formatStep({ kind, action, to, namespace, path }: ChainStep): string {
+  const request = path === '' || kind === 'runs' ? '' : `: ${namespace}${path}`;
+  return `${action}${to === null ? '' : ` ${formatReference(to)}`}${request}`;
+}
+
+function formatDestination({ steps }: Pick<AccessChain, 'steps'>): string {
+  const { to, namespace } = steps.at(-1) ?? {};
+  return to ? formatReference(to) : `administrator of ${namespace || 'the root namespace'}`;
 }
 
 /** Formats the callers that are not known to have read a secret's current version. */
@@ -95,6 +123,7 @@ export function formatPrincipalReport(report: PrincipalReport): string {
       Policy: ({ policy, exists }) => `${formatName(policy)}${exists ? '' : ' (does not exist)'}`,
       Through: (assignment) => listSteps(assignment).join(' > '),
     }),
+    formatSection('Can become', report.can_become, { Principal: formatDestination }, listChainLines),
     formatRules(report),
     `\n${formatEvidence(report)}`,
   ].join('');

@@ -67,7 +67,8 @@ export function formatName({ kind, namespace, name, login_name: login, path }: O
 }
 
 export function formatReference(reference: ObjectReference): string {
-  const { kind, path, name } = reference;
+  const { kind, path, name, derived_from: source } = reference;
+  if (source !== undefined) return `${source.kind} ${reference.namespace}${source.name}`;
   if (kind === 'role') return formatName(reference);
   // Many tokens have the same display name.
   const accessor = kind === 'token' ? (path.split('/').at(-1) ?? '') : '';

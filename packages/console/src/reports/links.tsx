@@ -90,9 +90,9 @@ export function ObjectChain({ objects }: { readonly objects: readonly ObjectRefe
         <span key={object.path}>
           <small>
             {index === 0 ? '' : ' → '}
-            {formatKind(object)}
+            {object.derived_from?.kind ?? formatKind(object)}
           </small>{' '}
-          <PrincipalLink {...object} />
+          <PrincipalLink {...object} name={object.derived_from?.name ?? object.name} />
         </span>
       ))}
     </>

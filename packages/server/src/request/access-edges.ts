@@ -3,6 +3,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import type { Requester } from './nested-requests.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
 import type { Scope } from './scope.ts';
+import type { EdgeRequest } from '@lockstep/contract/engine-edges';
 
 /**
  * An object of one namespace. It need not exist.
@@ -11,10 +12,23 @@ import type { Scope } from './scope.ts';
  * - `host`, `host-group`, `service`, `policy`: `name` is the name.
  * - `role`: `name` is the API path of a role, user or group of an auth method.
  * - `path`: `name` is an API path. That of a mount ends in a slash.
- * - `request`: whoever may send a request to the API path `name`.
+ * - `request`: whoever may send a request to the API path `name`, which may have the wildcards of a policy.
+ * - `secret-id`: `name` is the accessor.
+ * - `namespace`: any access in the namespace. `name` is empty.
  */
 export interface AccessNode {
-  readonly kind: 'entity' | 'group' | 'host' | 'host-group' | 'service' | 'policy' | 'role' | 'path' | 'request';
+  readonly kind:
+    | 'entity'
+    | 'group'
+    | 'host'
+    | 'host-group'
+    | 'service'
+    | 'policy'
+    | 'role'
+    | 'secret-id'
+    | 'path'
+    | 'request'
+    | 'namespace';
   readonly scope: Scope;
   readonly name: string;
 }
@@ -34,6 +48,12 @@ export interface AccessEdge {
   readonly followsMount?: boolean;
   /** For `depends-on`, the fields that the secret must have. */
   readonly fields?: readonly string[];
+  /** Set if `from` is a request. */
+  readonly request?: EdgeRequest;
+  /** The ID of the group to which the request's sender must belong, unless it has `sudo`. */
+  readonly ownerId?: string;
+  /** The entity of the resulting token, if the request determines it. */
+  readonly entityId?: string | undefined;
 }
 
 export type Edges = Iterable<AccessEdge> | AsyncIterable<AccessEdge>;
@@ -52,8 +72,12 @@ export interface EdgeSupplier {
 export interface EdgeContext {
   readonly runtime: EngineRunner;
   readonly requester: Requester;
+  /** Only this namespace and its descendants are searched for issuers, so a tenant's report reads no other tenant's mounts. */
+  readonly top: Scope;
   /** Lets the event loop run, and throws once the search is canceled. A loop that may yield no edge must await it. */
   readonly pace: () => Promise<void>;
+  /** A supplier adds each mount whose edges it cannot determine. */
+  readonly unknownPaths: AccessNode[];
   /** Returns the result of `read` for a namespace, and calls it only once for each graph. */
   readonly readOnce: <T>(read: (context: EdgeContext, scope: Scope) => Promise<T>, scope: Scope) => Promise<T>;
 }
@@ -64,4 +88,28 @@ export const getNodeKey = ({ kind, scope, name }: AccessNode): string => `${kind
 /** Returns the edge of an object whose settings name another API path of its namespace. */
 export function buildPathDependency(scope: Scope, from: string, to: string): AccessEdge {
   return { kind: 'depends-on', from: { kind: 'path', scope, name: from }, to: { kind: 'path', scope, name: to } };
+}
+
+/** Returns the edge of a request whose paths are relative to `prefix`, in the namespace `scope`. */
+export function buildRequestEdge(
+  relative: EdgeRequest,
+  to: AccessNode,
+  prefix = '',
+  scope: Scope = to.scope,
+): AccessEdge {
+  const { kind, path, condition, conditionPath } = relative;
+  const request = conditionPath === undefined ? relative : { ...relative, conditionPath: prefix + conditionPath };
+  return { kind, from: { kind: 'request', scope, name: prefix + path }, to, condition, request };
+}
+
+/** Declares requests of the root namespace that need `sudo`, and that can give any access in the cluster. */
+export function declareAdministration(action: string, condition: string, ...paths: readonly string[]): EdgeSupplier {
+  const request = { kind: 'can-redefine', action, condition, needsSudo: true } as const;
+  return {
+    kinds: [request.kind],
+    listTo: (_context, to) =>
+      to.kind === 'namespace' && to.scope.path === ''
+        ? paths.map((path) => buildRequestEdge({ ...request, path }, to))
+        : [],
+  };
 }

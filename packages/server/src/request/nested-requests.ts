@@ -108,15 +108,18 @@ export async function previewAsServer(
   return decision;
 }
 
+export function createRequesterCall(runtime: EngineRunner, requester: Requester, view: ResolvedMount['view']): Call {
+  return 'job' in requester
+    ? runtime.createInternalCall(view, requester.job.now, requester.job.signal)
+    : runtime.createNestedCall(requester, view);
+}
+
 async function runHandler(
   runtime: EngineRunner,
   requester: Requester,
   { mount: { view }, route, parameters, data = {}, overlay }: NestedRequest,
 ): Promise<EncodedDecision> {
-  const call =
-    'job' in requester
-      ? runtime.createInternalCall(view, requester.job.now, requester.job.signal)
-      : runtime.createNestedCall(requester, view);
+  const call = createRequesterCall(runtime, requester, view);
   const { values } = parseFields(route.fields, data, parameters);
   return await route.handle({ ...call, state: overlay?.read(view.id) ?? call.state }, values as never);
 }

@@ -17,6 +17,7 @@ import { PagedList, PagedTable } from '../../reports/paged-list.tsx';
 import { recordedUseColumns } from '../../reports/recorded-uses.tsx';
 import { type LoadedReport, useReport } from '../../reports/use-report.ts';
 import { buildLink } from '../../router.ts';
+import { chainColumns } from '../../reports/chains.tsx';
 
 /** Page that shows who can use a path, and who did. */
 export function PathPage({ path }: { readonly path: string }): JSX.Element {
@@ -95,10 +96,21 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
         )}
       </PagedList>
       <PagedTable
+        title="Access through another principal"
+        source={select(({ indirect }) => indirect)}
+        columns={chainColumns}
+      />
+      <PagedTable
         title="Who did"
         source={select(({ did }) => did)}
         empty={`No use${qualifier} is recorded in this period.`}
         columns={recordedUseColumns}
+      />
+      <PagedTable
+        title="Administrators"
+        hint="These principals may be able to give themselves access to any path."
+        source={select(({ administrators }) => administrators)}
+        columns={chainColumns}
       />
       <EvidenceNote {...report} />
     </>

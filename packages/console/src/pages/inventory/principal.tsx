@@ -19,6 +19,7 @@ import { buildMountLink } from '../mounts/mount-list.tsx';
 import { ObjectTabs } from './object-tabs.tsx';
 import { credentialColumns } from '../../reports/credentials.tsx';
 import { ContainmentAction } from '../containment/containments.tsx';
+import { ChainSteps } from '../../reports/chains.tsx';
 
 /** Page that shows what an entity, group, role, policy or credential can do, has done and holds. */
 export function PrincipalPage({ name }: { readonly name: string }): JSX.Element {
@@ -121,6 +122,11 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
         title="Groups"
         source={select(({ groups }) => groups)}
         columns={{ Group: ({ group }) => <PrincipalLink {...group} />, Through: renderThrough }}
+      />
+      <PagedTable
+        title="Can become"
+        source={select(({ can_become: chains }) => chains)}
+        columns={{ How: ({ steps }) => <ChainSteps steps={steps} /> }}
       />
       <PagedTable
         title={memberTitles[principal.kind] ?? 'Members'}

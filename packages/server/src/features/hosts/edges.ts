@@ -1,19 +1,35 @@
 import { findHostEntityId, hostPrefix, readHost } from '@lockstep/auth/identity/hosts/records';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { EdgeSupplier } from '../../request/access-edges.ts';
+import { buildRequestEdge, type EdgeSupplier } from '../../request/access-edges.ts';
 import { getScanState } from '../inventory/credentials.ts';
+import { hasSecretId } from './secret-ids.ts';
 
-/** Leads from each host to its entity and its group. */
+/** Leads from each host to its entity and its group. A host depends on that entity, and on its secret ID. */
 export const hostEdges: EdgeSupplier = {
-  kinds: ['logs-in-as', 'member-of'],
+  kinds: ['logs-in-as', 'member-of', 'depends-on'],
   async *list({ runtime }, scope) {
     const state = getScanState(runtime, scope.mounts.identity);
     for await (const key of scanKeys(state, hostPrefix)) {
       const host = readHost(state, key.slice(hostPrefix.length));
       if (host === undefined) continue;
       const from = { kind: 'host', scope, name: host.name } as const;
-      yield { kind: 'logs-in-as', from, to: { kind: 'entity', scope, name: findHostEntityId(state, host) } };
+      const entity = { kind: 'entity', scope, name: findHostEntityId(state, host) } as const;
+      const condition = hasSecretId(runtime, scope, host) ? undefined : 'the host gets a new secret ID';
+      yield { kind: 'logs-in-as', from, to: entity, condition };
+      yield { kind: 'depends-on', from, to: entity };
+      yield { kind: 'depends-on', from, to: { kind: 'secret-id', scope, name: host.secretIdAccessor } };
       yield { kind: 'member-of', from, to: { kind: 'host-group', scope, name: host.group } };
     }
+  },
+};
+
+export const invitationEdges: EdgeSupplier = {
+  kinds: ['can-issue'],
+  *listTo(_context, to) {
+    if (to.kind === 'host-group')
+      yield buildRequestEdge(
+        { kind: 'can-issue', path: `sys/hosts/groups/${to.name}/invite`, action: 'invite a host to' },
+        to,
+      );
   },
 };

@@ -3,11 +3,11 @@ import type { Feature } from '../feature.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
-import { hostEdges } from './edges.ts';
+import { hostEdges, invitationEdges } from './edges.ts';
 
 export const hostsFeature: Feature = {
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  edges: [hostEdges],
+  edges: [hostEdges, invitationEdges],
   routes: ({ runtime, consensus }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
     const store = withHostTimers(runtime, identity, openGroup);

@@ -1,6 +1,6 @@
 // Lists the objects of auth mounts that give policies to tokens. The list is derived from the routes, so a new auth method
 // only has to declare `grantsPolicies` on its fields.
-import type { Call, Engine, EngineRoute, MountView } from '@lockstep/contract/engine';
+import type { Engine, EngineRoute, MountView } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { listPolicyNames } from '@lockstep/contract/policy-name';
@@ -10,6 +10,7 @@ import { listMountedEngines, resolveMount } from '../../request/resolve-mount.ts
 import type { Scope } from '../../request/scope.ts';
 import { findTarget, readAsServer, type Requester } from '../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../request/resolution.ts';
+import type { EdgeContext } from '../../request/access-edges.ts';
 
 /** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. */
 export interface Grant {
@@ -30,11 +31,31 @@ export interface Grant {
   readonly data: JsonObject;
 }
 
+/** The grants of one namespace. */
+export interface RoleIndex {
+  readonly all: readonly Grant[];
+  /** The roles and users, by `MOUNT-ID/NAME` in lower case. A configuration has an empty name. */
+  readonly byLogin: ReadonlyMap<string, Grant>;
+  readonly byPath: ReadonlyMap<string, Grant>;
+  readonly byMount: ReadonlyMap<string, readonly Grant[]>;
+}
+
+export async function readRoleIndex({ runtime, requester, pace }: EdgeContext, scope: Scope): Promise<RoleIndex> {
+  const [all, byLogin, byPath] = [new Array<Grant>(), new Map<string, Grant>(), new Map<string, Grant>()];
+  for await (const grant of iterateGrants(runtime, scope, requester)) {
+    await pace();
+    all.push(grant);
+    byPath.set(grant.path, grant);
+    if (grant.kind !== 'group') byLogin.set(`${grant.mount.id}/${grant.name.toLowerCase()}`, grant);
+  }
+  return { all, byLogin, byPath, byMount: Map.groupBy(all, ({ mount }) => mount.id) };
+}
+
 /** Number of names per list request. */
 const namesPerPage = 500;
 
 /** Yields the grants of all auth mounts of one namespace. Lets the event loop run every few milliseconds. */
-export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: Call): AsyncGenerator<Grant> {
+export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: Requester): AsyncGenerator<Grant> {
   const pacer = { yieldedAtMs: performance.now() };
   for (const { path, engine } of listMountedEngines(runtime, scope)) {
     const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
@@ -42,7 +63,7 @@ export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: 
     for (const source of listGrantSources(engine))
       for await (const name of iterateNames(runtime, call, mount, source.list)) {
         await yieldIfTimeSliceElapsed(pacer);
-        call.signal.throwIfAborted();
+        ('job' in call ? call.job : call).signal.throwIfAborted();
         const grant = await readGrant(runtime, call, { ...source, mount }, name);
         if (grant !== undefined) yield grant;
       }
@@ -101,7 +122,7 @@ export function listGrantSources({ kind: engineKind, routes }: Engine): readonly
 /** Yields the names of a list route, page by page. */
 export async function* iterateNames(
   runtime: EngineRunner,
-  call: Call,
+  call: Requester,
   mount: ResolvedMount,
   list: EngineRoute | undefined,
 ): AsyncGenerator<string> {

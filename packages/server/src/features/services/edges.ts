@@ -7,16 +7,25 @@ import { getNamedRolePath } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import { hostGroupPrefix, readHostGroup, servicePrefix } from '../../apply/services/records.ts';
-import type { AccessEdge, AccessNode, EdgeContext, EdgeSupplier } from '../../request/access-edges.ts';
+import {
+  type AccessEdge,
+  type AccessNode,
+  buildRequestEdge,
+  type EdgeContext,
+  type EdgeSupplier,
+} from '../../request/access-edges.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { listDerivedPaths } from './derived-objects.ts';
 import { readService, type StoredService } from './read-services.ts';
 import { findServiceAlias } from './service-entity.ts';
-import { appRoleMount, getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import { appRoleMount, getOwnerRecordPath, getServicePath, getServiceRoleName } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { createMountFinder } from '../../request/mount-finder.ts';
+import { getPkiReportPath, reportCapabilities, spiffeReportPath } from '@lockstep/service/policy-rules';
+import { listOwnerRecords } from '../../request/owner-records.ts';
+import { isSuspended } from '../../request/service-links.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -26,8 +35,10 @@ export const serviceLoginEdges: EdgeSupplier = {
   async *list(context, scope) {
     const reader = untrack(context);
     for (const { node: from, derived, service } of await context.readOnce(readDefinitions, scope)) {
+      const condition =
+        service && isSuspended(reader, scope.id, service) ? 'the suspension of the service ends' : undefined;
       for (const name of listDerivedPaths(reader, scope, derived))
-        if (name.startsWith('auth/')) yield { kind: 'logs-in-as', from, to: { kind: 'role', scope, name } };
+        if (name.startsWith('auth/')) yield { kind: 'logs-in-as', from, to: { kind: 'role', scope, name }, condition };
       if (service === undefined) continue;
       const alias = findServiceAlias(reader, scope, service);
       if (alias !== undefined) yield { kind: 'logs-in-as', from, to: { kind: 'entity', scope, name: alias.ownerId } };
@@ -36,6 +47,31 @@ export const serviceLoginEdges: EdgeSupplier = {
     }
   },
 };
+
+/** Whoever can move a service, or approve its new place, can log in as the service. */
+export const serviceWriteEdges: EdgeSupplier = {
+  kinds: ['can-redefine'],
+  *listTo(context, to) {
+    const [reader, { scope, name }, kind] = [untrack(context), to, 'can-redefine' as const];
+    const owner = to.kind === 'service' ? readService(reader, scope, name)?.definition.owner : undefined;
+    if (owner === undefined) return;
+    const condition = "it has the service's needs, and controls a place in which the owner may run services";
+    const ownerId = findGroupByName(reader.state(scope.mounts.identity), owner)?.id ?? '';
+    yield { ...buildRequestEdge({ kind, path: getServicePath(name), action: 'redefine', condition }, to), ownerId };
+    const approval = { kind, action: 'approve a place for', condition: 'the service is then moved to that place' };
+    for (const record of new Set([owner, ...listOwnerRecords(reader, scope, owner).map((one) => one.name)]))
+      yield buildRequestEdge({ ...approval, path: getOwnerRecordPath(record) }, to);
+  },
+};
+
+/** The requests of an agent that the `default` policy allows. */
+const agentRequests = [
+  ['auth/token/lookup-self', 'read'],
+  ['auth/token/renew-self', 'update'],
+  ['auth/token/revoke-self', 'update'],
+  ['sys/leases/lookup', 'update'],
+  ['sys/leases/renew', 'update'],
+] as const;
 
 /** Services and host groups depend on their derived objects. A service and its owner depend on the service's needs. */
 export const serviceDependencyEdges: EdgeSupplier = {
@@ -46,7 +82,12 @@ export const serviceDependencyEdges: EdgeSupplier = {
       for (const path of listDerivedPaths(reader, scope, derived))
         yield { ...buildDependency(node, path), followsMount: true };
       yield* service === undefined ? listHostEdges(node) : iterateLoginEdges(node, service);
-      if (service !== undefined) yield* iterateNeedEdges(reader, node, service);
+      for (const [path, capability] of agentRequests) yield { ...buildDependency(node, path), capability };
+      if (service === undefined) continue;
+      const alias = findServiceAlias(reader, scope, service);
+      if (alias !== undefined)
+        yield { kind: 'depends-on', from: node, to: { kind: 'entity', scope, name: alias.ownerId } };
+      yield* iterateNeedEdges(reader, node, service);
     }
   },
 };
@@ -75,7 +116,7 @@ function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredServ
   const { scope } = from;
   const group = findGroupByName(reader.state(scope.mounts.identity), service.definition.owner);
   const owner = group && ({ kind: 'group', scope, name: group.id } as const);
-  if (owner !== undefined) yield { kind: 'depends-on', from, to: owner };
+  if (owner !== undefined) yield* [{ kind: 'depends-on', from, to: owner }, ...listOwnerEdges(owner, service)];
   for (const need of resolveNeeds(
     parseDefinition(service.name, service.definition),
     createMountFinder(reader, scope),
@@ -90,6 +131,24 @@ function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredServ
     for (const action of need.kind === 'certificate' ? ['issue', 'sign'] : [])
       yield { ...buildDependency(from, `${need.mount}${action}/${getServiceRoleName(service.name)}`), capability };
   }
+}
+
+/** Lists what an owner needs, besides the service's needs, to write the same definition again. */
+function listOwnerEdges(
+  owner: AccessNode,
+  { name, pkiMounts, definition, delivery }: StoredService,
+): readonly AccessEdge[] {
+  const mintsItself = delivery.spiffe !== null && !('hosts' in definition.runs_on);
+  const reports = [...pkiMounts.map(getPkiReportPath), ...(mintsItself ? [spiffeReportPath] : [])];
+  return [
+    ...(['read', 'update'] as const).map((capability) => ({
+      ...buildDependency(owner, getServicePath(name)),
+      capability,
+    })),
+    ...reports.flatMap((path) =>
+      reportCapabilities.map((capability) => ({ ...buildDependency(owner, path), capability })),
+    ),
+  ];
 }
 
 function buildDependency(from: AccessNode, path: string): AccessEdge {

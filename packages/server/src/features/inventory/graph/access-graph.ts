@@ -11,7 +11,7 @@ import {
 } from '../../../request/access-edges.ts';
 import type { Requester } from '../../../request/nested-requests.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import type { Scope } from '../../../request/scope.ts';
+import { rootScope, type Scope } from '../../../request/scope.ts';
 
 /** Maximum number of edges that one graph reads. */
 const edgesMax = 1_000_000;
@@ -31,14 +31,22 @@ export class AccessGraph implements EdgeContext {
   readonly runtime: EngineRunner;
   readonly requester: Requester;
   readonly pace: () => Promise<void>;
+  readonly top: Scope;
+  readonly unknownPaths: AccessNode[] = [];
   readonly #results = new Map<object, Map<string, Promise<unknown>>>();
   #edgeCount = 0;
 
   /** @param requester - A client's call, or `{ job: { now, signal } }`. */
-  constructor(runtime: EngineRunner, requester: Requester, pace: () => Promise<void> = createPacer(requester)) {
+  constructor(
+    runtime: EngineRunner,
+    requester: Requester,
+    pace: () => Promise<void> = createPacer(requester),
+    top: Scope = rootScope,
+  ) {
     this.runtime = runtime;
     this.requester = requester;
     this.pace = pace;
+    this.top = top;
   }
 
   readonly readOnce: EdgeContext['readOnce'] = (read, scope) => this.#cache(read, scope, () => read(this, scope));

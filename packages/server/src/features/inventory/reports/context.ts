@@ -1,6 +1,6 @@
 import type { Evidence, Report } from '@lockstep/contract/access-reports';
 import type { Call } from '@lockstep/contract/engine';
-import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { listDescendantNamespaces } from '@lockstep/engine-system/namespaces/read-namespaces';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
@@ -8,7 +8,6 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { PermissionSource } from '../../../request/authenticate.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getRecordScope, readScope, type Scope } from '../../../request/scope.ts';
-import type { Grant } from '../grants.ts';
 import type { PageRange } from './pages.ts';
 import type { Visibility } from './visibility.ts';
 import type { AccessGraph } from '../graph/access-graph.ts';
@@ -32,15 +31,7 @@ export interface ReportContext {
   readonly notes: Set<string>;
   /** Lets the event loop run if the time slice has elapsed, and throws once no client waits. Every loop must await it. */
   readonly pace: () => Promise<void>;
-  readonly roles: Map<NamespaceId, RoleIndex>;
   readonly targets: Map<string, AclRequestPath>;
-}
-
-/** The grants of one namespace. */
-export interface RoleIndex {
-  readonly all: readonly Grant[];
-  /** The roles and users, by `MOUNT-ID/NAME` in lower case. A configuration has an empty name. */
-  readonly byLogin: ReadonlyMap<string, Grant>;
 }
 
 /** A report without the fields that all reports share. */

@@ -21,6 +21,9 @@ import { cachedTargetsMax } from './limits.ts';
 import type { Use } from './recorded-uses.ts';
 import type { Access } from './subjects.ts';
 
+/** A request that was recorded, or that a service depends on. */
+export type EvaluatedUse = Pick<Use, 'scope' | 'path' | 'aclPath' | 'capability' | 'usedSudo' | 'isMerged'>;
+
 /** Why a use that works with one set of permissions fails, or might fail, with another. */
 export interface Loss {
   readonly isCertain: boolean;
@@ -30,7 +33,7 @@ export interface Loss {
 /** Returns undefined if the use works with `after`, or did not work with `before` either. */
 export function findLoss(
   context: ReportContext,
-  use: Use,
+  use: EvaluatedUse,
   before: Access | undefined,
   after: Access | undefined,
 ): Loss | undefined {
@@ -46,7 +49,7 @@ export function findLoss(
 }
 
 /** Lists the capabilities needed to repeat a use. Repeating a `create` needs `update`, and an event also needs `list`. */
-export function listNeededCapabilities({ capability, usedSudo }: Use): readonly Capability[] {
+export function listNeededCapabilities({ capability, usedSudo }: EvaluatedUse): readonly Capability[] {
   if (capability === 'login') return [];
   const needed: Capability[] = [capability];
   if (capability === 'create') needed.push('update');
@@ -132,7 +135,7 @@ export function listSamplePaths(access: Access, folder: string): readonly string
   });
 }
 
-function listRulesBelow(access: Access, layer: Layer, folder: string): readonly Rule[] {
+export function listRulesBelow(access: Access, layer: Layer, folder: string): readonly Rule[] {
   const prefix = getLayerPrefix(access, layer) + folder;
   const rules = mergedRules.get(layer.acl) ?? layer.acl.rules();
   mergedRules.set(layer.acl, rules);
@@ -158,7 +161,11 @@ export interface SourceRule {
 }
 
 /** Returns the rules that allow a use. For a merged use, returns every rule that may have allowed it. */
-export function listDecidingRules(context: ReportContext, access: Access | undefined, use: Use): readonly SourceRule[] {
+export function listDecidingRules(
+  context: ReportContext,
+  access: Access | undefined,
+  use: EvaluatedUse,
+): readonly SourceRule[] {
   const needed = listNeededCapabilities(use);
   if (access === undefined || needed.length === 0) return [];
   const grants = ({ capabilities }: Rule): boolean => needed.some((name) => capabilities.has(name));
@@ -199,7 +206,7 @@ export function listSourceRules(
   });
 }
 
-export function resolveUseTarget(context: ReportContext, use: Use): AclRequestPath {
+export function resolveUseTarget(context: ReportContext, use: EvaluatedUse): AclRequestPath {
   const key = `${use.scope.id} ${use.capability} ${use.aclPath}`;
   const target = context.targets.get(key) ?? resolveTarget(context, use);
   if (context.targets.size >= cachedTargetsMax) context.targets.clear();
@@ -209,7 +216,7 @@ export function resolveUseTarget(context: ReportContext, use: Use): AclRequestPa
 
 const operations: readonly Operation[] = ['read', 'patch', 'delete', 'list', 'scan'];
 
-function resolveTarget({ runtime }: ReportContext, { scope, capability, aclPath }: Use): AclRequestPath {
+function resolveTarget({ runtime }: ReportContext, { scope, capability, aclPath }: EvaluatedUse): AclRequestPath {
   if (capability === 'subscribe') return { path: aclPath };
   const operation = operations.find((name) => name === capability) ?? 'write';
   const request = { operation, path: aclPath.replace(/\/$/, '') };

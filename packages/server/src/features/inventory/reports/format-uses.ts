@@ -9,6 +9,7 @@ import { formatTime, type ReportContext } from './context.ts';
 import { PageCollector } from './pages.ts';
 import type { Caller, Use } from './recorded-uses.ts';
 import { listLogins, referToEntity, referToPolicy, referToRole } from './references.ts';
+import { getServicePath } from '@lockstep/service/names';
 
 /** Collects the uses that the client may see, the latest first. */
 export class UseCollector {
@@ -38,10 +39,13 @@ function getReportedPath({ path, isMerged, capability }: Use): string {
   return isMerged && capability !== 'login' ? `${path}*` : path;
 }
 
-/** Reports whether the client may see a caller's entity, or its role if it has no entity. */
+/** Reports whether the client may see a caller's entity, its service, or its role if it has no entity. */
 export function isCallerVisible(context: ReportContext, { scope, entityId, role }: Caller): boolean {
   if (context.visibility.showsAll(scope)) return true;
-  return (entityId === '' ? referToRole(context, scope, role) : referToEntity(context, scope, entityId)) !== null;
+  const login = referToRole(context, scope, role);
+  const source = login?.derived_from;
+  if (source?.kind === 'service' && context.visibility.showsPath(scope, getServicePath(source.name))) return true;
+  return (entityId === '' ? login : referToEntity(context, scope, entityId)) !== null;
 }
 
 export function formatUse(context: ReportContext, use: Use): ReportedUse {

@@ -1,5 +1,8 @@
 import type { AccessCondition, ObjectReference } from '@lockstep/contract/access-reports';
-import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
+import type { Group } from '@lockstep/auth/identity/facts.generated';
+import { LockstepError } from '@lockstep/contract/errors';
+import { getHostGroupRoleName } from '@lockstep/service/names';
+import type { AccessNode } from '../../../request/access-edges.ts';
 import { listIdentityPolicies, readIdentity } from '../../../request/authenticate.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { isEntityContained } from '../holder.ts';
@@ -7,19 +10,22 @@ import { listLineage, type ReportContext } from './context.ts';
 import { iterateCallers } from './recorded-uses.ts';
 import { type Holder, referToEntity, referToGroup, referToRole, referToToken } from './references.ts';
 import {
+  type Access,
+  getPolicyKey,
   iterateEntities,
   iterateGroups,
-  iteratePolicyNames,
   iterateTokens,
   listOptionalPolicies,
   listRolePolicies,
   listVariants,
-  type Login,
   readRoles,
   resolveAccess,
   resolveGroupAccess,
   type Subject,
+  type TokenSubject,
 } from './subjects.ts';
+import type { Grant } from '../grants.ts';
+import { candidatesMax } from './limits.ts';
 
 /** A visible principal with one set of token policies. */
 export interface VisibleHolder extends Holder {
@@ -29,111 +35,183 @@ export interface VisibleHolder extends Holder {
   readonly baseline?: Subject | undefined;
 }
 
-interface HolderSearch {
-  /** The namespace in which the permissions are resolved. */
-  readonly scope: Scope;
-  /** Selects policies. A principal without any of them may be skipped. */
-  readonly isRelevant: (home: Scope, policy: string) => boolean;
-  /** Also selects the members of this group. */
-  readonly groupId?: string | undefined;
+/** A group, a role, an entity with or without a role, or a token that no role explains. */
+export interface Candidate extends Pick<VisibleHolder, 'role' | 'baseline' | 'conditions'> {
+  readonly subject: Subject;
+  /** Undefined for a token. */
+  readonly node?: AccessNode;
+  readonly group?: Group | undefined;
+  readonly token?: TokenSubject;
 }
 
-type Candidate = Pick<VisibleHolder, 'role' | 'baseline' | 'conditions'> & {
-  readonly subject: Subject;
-  readonly refer: () => ObjectReference | null;
-};
+/** The candidates that can reach a namespace. */
+interface CandidateIndex {
+  readonly all: readonly Candidate[];
+  /** By {@link getPolicyKey}. */
+  readonly byPolicy: ReadonlyMap<string, readonly Candidate[]>;
+}
 
-/** Yields the groups, roles, entities and tokens that can reach a namespace. */
-export async function* iterateHolders(context: ReportContext, search: HolderSearch): AsyncGenerator<VisibleHolder> {
-  for (const home of listLineage(context, search.scope).toReversed()) {
-    for await (const group of iterateGroups(context, home)) {
-      const principal = referToGroup(context, home, group);
-      const access = principal && resolveGroupAccess(context, home, group, search.scope);
-      const conditions = group.isExternal ? (['external-group'] as const) : [];
-      if (principal && access) yield { principal, access, conditions, memberId: group.id, tokenPolicies: [] };
+/** Yields the visible holders in a namespace: those with a policy that `isRelevant` selects, or all. */
+export async function* iterateHolders(
+  context: ReportContext,
+  scope: Scope,
+  isRelevant?: (home: Scope, policy: string) => boolean,
+): AsyncGenerator<VisibleHolder & { readonly candidate: Candidate }> {
+  const { all, byPolicy } = await readCandidates(context, scope);
+  const selected = new Set<Candidate>();
+  for (const home of listLineage(context, scope)) {
+    const prefix = getPolicyKey(home, '');
+    for (const [key, candidates] of byPolicy) {
+      await context.pace();
+      if (key.startsWith(prefix) && isRelevant?.(home, key.slice(prefix.length)))
+        for (const one of candidates) selected.add(one);
     }
-    const isRelevant = await createRelevanceTest(context, home, search);
-    for (const candidates of [iterateRoles(context, home), iterateIdentities(context, home, isRelevant)])
-      for await (const { subject, refer, ...rest } of candidates) {
-        const principal = isRelevant(subject) && refer();
-        const access = principal && resolveAccess(context.current, subject, search.scope);
-        if (!principal || !access) continue;
-        const isContained = principal.kind === 'entity' && isEntityContained(context.runtime, home, subject.entityId);
-        const conditions = rest.conditions.concat(isContained ? 'contained' : []);
-        yield { ...rest, conditions, principal, access, memberId: subject.entityId, tokenPolicies: subject.policies };
-      }
+  }
+  for (const candidate of isRelevant === undefined ? all : all.filter((one) => selected.has(one))) {
+    await context.pace();
+    const holder = resolveHolder(context, candidate, scope);
+    if (holder !== undefined) yield { ...holder, candidate };
   }
 }
 
-async function createRelevanceTest(
-  context: ReportContext,
-  home: Scope,
-  search: HolderSearch,
-): Promise<(subject: Subject) => boolean> {
-  const relevant = new Set([rootPolicyName, defaultPolicyName].filter((name) => search.isRelevant(home, name)));
-  for await (const name of iteratePolicyNames(context, home)) if (search.isRelevant(home, name)) relevant.add(name);
-  const hasRelevant = (policies: readonly string[]): boolean => policies.some((name) => relevant.has(name));
-  const byEntity = new Map([['', false]]);
-  // An ancestor's entity can also get policies from the groups of the namespaces below it.
-  const testEntity = (id: string): boolean => {
-    if (home.id !== search.scope.id) return true;
-    const identity = readIdentity(context.runtime, home, id);
-    return (
-      hasRelevant(listIdentityPolicies(identity)) ||
-      identity?.groups.some((group) => group.id === search.groupId) === true
-    );
+/** Returns undefined if the client may not see the candidate, or if all of its requests are denied. */
+export function resolveHolder(context: ReportContext, candidate: Candidate, scope: Scope): VisibleHolder | undefined {
+  const { subject, group, role, baseline } = candidate;
+  const principal = refer(context, candidate);
+  const access = principal && resolveCandidateAccess(context, candidate, scope);
+  if (!principal || !access) return undefined;
+  const isContained =
+    principal.kind === 'entity' && isEntityContained(context.runtime, subject.scope, subject.entityId);
+  return {
+    principal,
+    access,
+    baseline,
+    role: principal.kind === 'role' ? undefined : role,
+    conditions: candidate.conditions.concat(isContained ? 'contained' : []),
+    memberId: group?.id ?? subject.entityId,
+    tokenPolicies: subject.policies,
   };
-  return ({ policies, entityId: id }) =>
-    hasRelevant(policies) || (byEntity.get(id) ?? byEntity.set(id, testEntity(id)).get(id)) === true;
 }
 
-async function* iterateRoles(context: ReportContext, scope: Scope): AsyncGenerator<Candidate> {
+export function resolveCandidateAccess(
+  context: ReportContext,
+  { subject, group }: Pick<Candidate, 'subject' | 'group'>,
+  scope: Scope,
+): Access | undefined {
+  return group === undefined
+    ? resolveAccess(context.current, subject, scope)
+    : resolveGroupAccess(context, subject.scope, group, scope);
+}
+
+function refer(
+  context: ReportContext,
+  { subject: { scope, entityId }, group, token, role }: Candidate,
+): ObjectReference | null {
+  if (group !== undefined) return referToGroup(context, scope, group);
+  if (token !== undefined) return referToToken(context, scope, token);
+  return entityId === '' ? referToRole(context, scope, role) : referToEntity(context, scope, entityId);
+}
+
+const indexes = new WeakMap<ReportContext['graph'], Map<string, CandidateIndex>>();
+
+/** Reads the candidates of a namespace and its ancestors, once for each report. */
+export async function readCandidates(context: ReportContext, scope: Scope): Promise<CandidateIndex> {
+  const cache = indexes.get(context.graph) ?? new Map<string, CandidateIndex>();
+  const cached = cache.get(scope.id);
+  if (cached !== undefined) return cached;
+  const index = { all: new Array<Candidate>(), byPolicy: new Map<string, Candidate[]>() };
+  const inherited = new Map<string, readonly string[]>([['', []]]);
+  const add = (candidate: Candidate): void => {
+    const { subject, group } = candidate;
+    const id = group?.id ?? subject.entityId;
+    const keys = inherited.get(id) ?? listInheritedPolicies(context, candidate, scope);
+    inherited.set(id, keys);
+    if (index.all.push(candidate) > candidatesMax)
+      throw new LockstepError(
+        'too-large',
+        `the namespace has more than ${candidatesMax} entities, roles and created tokens`,
+      );
+    for (const key of [...keys, ...subject.policies.map((name) => getPolicyKey(subject.scope, name))])
+      if (index.byPolicy.get(key)?.push(candidate) === undefined) index.byPolicy.set(key, [candidate]);
+  };
+  for (const home of listLineage(context, scope).toReversed()) {
+    const subject = { scope: home, entityId: '', policies: [] };
+    for await (const group of iterateGroups(context, home))
+      add({
+        subject,
+        group,
+        node: { kind: 'group', scope: home, name: group.id },
+        conditions: group.isExternal ? ['external-group'] : [],
+      });
+    await addRoles(context, home, add);
+    await addIdentities(context, home, add);
+  }
+  indexes.set(context.graph, cache.set(scope.id, index));
+  return index;
+}
+
+/** Lists the policies of a candidate's entity or group. Those of an ancestor can also come from groups of the namespaces below it. */
+function listInheritedPolicies(context: ReportContext, { subject, group }: Candidate, scope: Scope): readonly string[] {
+  if (group === undefined && subject.scope.id === scope.id)
+    return listIdentityPolicies(readIdentity(context.runtime, scope, subject.entityId)).map((name) =>
+      getPolicyKey(scope, name),
+    );
+  const grants = resolveCandidateAccess(context, { subject: { ...subject, policies: [] }, group }, scope)?.grants ?? [];
+  return grants.flatMap((grant) => grant.policies.map((name) => getPolicyKey(grant.scope, name)));
+}
+
+async function addRoles(context: ReportContext, scope: Scope, add: (candidate: Candidate) => void): Promise<void> {
   for (const role of (await readRoles(context, scope)).all) {
     await context.pace();
-    const refer = (): ObjectReference | null => referToRole(context, scope, role);
+    const node = { kind: 'role', scope, name: role.path } as const;
     const subject = { scope, entityId: '', policies: listRolePolicies(role) };
-    yield { subject, refer, conditions: role.kind === 'group' ? ['external-group'] : [] };
+    add({ subject, role, node, conditions: role.kind === 'group' ? ['external-group'] : [] });
     // The client of a token role chooses its policies, and can leave out one that denies.
     const [fixed, chosen] = role.kind === 'token-role' ? [[], role.policies] : [subject.policies, []];
     for (const name of new Set([...chosen, ...(await listOptionalPolicies(context, scope, role))])) {
       await context.pace();
       const conditions = role.kind === 'token-role' ? [] : (['template'] as const);
-      yield { subject: { ...subject, policies: [...fixed, name] }, refer, conditions, baseline: subject };
+      add({ subject: { ...subject, policies: [...fixed, name] }, role, node, conditions, baseline: subject });
     }
   }
 }
 
-async function* iterateIdentities(
-  context: ReportContext,
-  scope: Scope,
-  isRelevant: (subject: Subject) => boolean,
-): AsyncGenerator<Candidate> {
+async function addIdentities(context: ReportContext, scope: Scope, add: (candidate: Candidate) => void): Promise<void> {
   const seen = new Set<string>();
-  const listNewLogin = ({
-    entityId,
-    role,
-    policies,
-    nextPolicies = policies,
-  }: Subject & Login): readonly Candidate[] => {
-    const subject = { scope, entityId, policies: nextPolicies };
-    if (entityId === '' || role === undefined || !isRelevant(subject)) return [];
-    const key = `${entityId} ${role.path} ${nextPolicies.join()}`;
-    if (seen.has(key)) return [];
+  const addLogin = (entityId: string, role: Grant | undefined, policies: readonly string[]): void => {
+    const key = `${entityId} ${role?.path} ${policies.join()}`;
+    if (entityId === '' || role === undefined || seen.has(key)) return;
     seen.add(key);
-    const refer = (): ObjectReference | null => referToEntity(context, scope, entityId);
-    return [{ subject, role, refer, conditions: ['login'], baseline: { ...subject, policies: [] } }];
+    const [subject, node] = [{ scope, entityId, policies }, { kind: 'entity', scope, name: entityId } as const];
+    add({ subject, role, node, conditions: ['login'], baseline: { scope, entityId, policies: [] } });
   };
-  for await (const { id } of iterateEntities(context, scope)) {
-    const subject = { scope, entityId: id, policies: [] };
-    if (isRelevant(subject)) yield { subject, refer: () => referToEntity(context, scope, id), conditions: [] };
-  }
-  for await (const caller of iterateCallers(context, [scope])) for (const login of listNewLogin(caller)) yield login;
+  for await (const { id } of iterateEntities(context, scope))
+    add({ subject: { scope, entityId: id, policies: [] }, node: { kind: 'entity', scope, name: id }, conditions: [] });
+  for (const [entityId, role] of await readHostLogins(context, scope)) addLogin(entityId, role, listRolePolicies(role));
+  for await (const caller of iterateCallers(context, [scope]))
+    addLogin(caller.entityId, caller.role, caller.nextPolicies ?? caller.policies);
   for await (const token of iterateTokens(context, scope)) {
-    for (const login of listNewLogin(token)) yield login;
+    addLogin(token.entityId, token.role, token.nextPolicies ?? token.policies);
     const [, baseline] = listVariants(token);
     const isStale = baseline !== undefined || token.isRoleDeleted;
     if (!isStale && token.loginMount !== '' && token.role !== undefined) continue;
-    const refer = (): ObjectReference | null => referToToken(context, scope, token);
-    yield { subject: token, role: token.role, refer, baseline, conditions: isStale ? ['stale-token'] : [] };
+    add({ subject: token, token, role: token.role, baseline, conditions: isStale ? ['stale-token'] : [] });
   }
+}
+
+/** Returns the role of each host that can log in, by its entity. An invited host has no recorded login yet. */
+export async function readHostLogins(context: ReportContext, scope: Scope): Promise<ReadonlyMap<string, Grant>> {
+  const { graph } = context;
+  const logins = new Map<string, Grant>();
+  for (const role of (await readRoles(context, scope)).all.filter(({ name }) =>
+    name.startsWith(getHostGroupRoleName('')),
+  ))
+    for await (const { node } of graph.traverse(
+      'to',
+      [{ kind: 'role', scope, name: role.path }],
+      ['logs-in-as', 'member-of'],
+    ))
+      for (const { to, condition } of node.kind === 'host' ? await graph.listEdges('from', node, ['logs-in-as']) : [])
+        if (condition === undefined) logins.set(to.name, role);
+  return logins;
 }

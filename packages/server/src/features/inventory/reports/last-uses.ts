@@ -6,7 +6,10 @@ import { listRelatives, type ReportContext } from './context.ts';
 import { findConsumedObject, listConsumedObjects } from './engine-objects.ts';
 import { listDecidingRules } from './evaluate-use.ts';
 import { cacheAccess, type Caller, isInPeriod, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';
-import { type Access, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
+import { type Access, getPolicyKey, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
+import { iterateDependents } from './dependents.ts';
+import { resolveCandidateAccess } from './holders.ts';
+import { listFittingTemplates } from './who-can.ts';
 
 /** The last recorded use of each object. A key is the object's namespace followed by its API path. */
 export interface LastUses {
@@ -16,15 +19,18 @@ export interface LastUses {
   readonly possible: Set<string>;
   /** The policies that a caller or a live token has. */
   readonly held: Set<string>;
+  /** The objects on which a service or host depends. A secret ID's key is its accessor. */
+  readonly needed: Set<string>;
 }
 
 /** Reads all uses, live tokens and leases of the namespaces. Callers that the client may not see count too. */
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
   const { call } = context;
-  const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set() };
+  const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set(), needed: new Set() };
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
     await addCaller(context, found, caller);
   for (const scope of scopes) {
+    await addDependencies(context, found, scope);
     for await (const { role, entityId, policies } of iterateTokens(context, scope)) {
       if (role !== undefined) markUsed(found, scope.path + role.path, call.now);
       markUsed(found, getEntityKey(scope, entityId), call.now);
@@ -38,8 +44,27 @@ export async function collectLastUses(context: ReportContext, scopes: readonly S
   return found;
 }
 
+async function addDependencies(context: ReportContext, { needed }: LastUses, scope: Scope): Promise<void> {
+  for (const { from, to, capability } of await context.graph.listDependencies(scope)) {
+    await context.pace();
+    if (!['service', 'host-group', 'host'].includes(from.kind)) continue;
+    const objects = capability === undefined ? [] : listConsumedObjects(context, { scope, path: to.name, capability });
+    for (const path of objects) needed.add(scope.path + path);
+    needed.add(to.kind === 'entity' ? getEntityKey(scope, to.name) : scope.path + to.name);
+  }
+  for await (const dependent of iterateDependents(context, scope)) {
+    const access = resolveCandidateAccess(context, dependent, scope);
+    for (const need of dependent.needs) {
+      await context.pace();
+      // An owner can have a need through a template with the name of its group.
+      const templates = access === undefined ? [] : listFittingTemplates(context, access, need);
+      for (const { policy } of [...listDecidingRules(context, access, need), ...templates])
+        needed.add(getPolicyKey(scope, policy));
+    }
+  }
+}
+
 const getEntityKey = (scope: Scope, id: string): string => `${scope.path}identity/entity/id/${id}`;
-const getPolicyKey = (scope: Scope, name: string): string => `${scope.path}sys/policies/acl/${name}`;
 
 function markUsed({ certain }: LastUses, key: string, atMs: number): void {
   if (atMs > (certain.get(key) ?? 0)) certain.set(key, atMs);

@@ -16,6 +16,7 @@ import { findConsumedObject, readSettings } from './engine-objects.ts';
 import { UseCollector } from './format-uses.ts';
 import { isContained, iteratePathUses, listHostIds, type Use } from './recorded-uses.ts';
 import { findWhoCan } from './who-can.ts';
+import { hasEnded } from './dependents.ts';
 
 /** A path that the client may see. */
 export interface LocatedPath {
@@ -55,7 +56,8 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   }
   for (const use of readers.values()) {
     await context.pace();
-    if (!isCurrent(use) && !isAuthor(use) && !isContained(context, use)) outdated.add(use);
+    if (!isCurrent(use) && !isAuthor(use) && !isContained(context, use) && !(await hasEnded(context, use.caller)))
+      outdated.add(use);
   }
   return {
     kind: 'path',
@@ -63,7 +65,7 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
     path,
     display_path: shortPath,
     target,
-    can: await findWhoCan(context, scope, target === 'folder' ? { path } : canonicalizePath(runtime, scope, path)),
+    ...(await findWhoCan(context, scope, target === 'folder' ? { path } : canonicalizePath(runtime, scope, path))),
     did: await did.toPage(),
     current_version:
       secret === undefined || secret.version === 0

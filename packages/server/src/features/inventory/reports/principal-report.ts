@@ -16,7 +16,7 @@ import { listDescendants, listLineage, type ReportBody, type ReportContext } fro
 import { listDecidingRules } from './evaluate-use.ts';
 import type { FoundPrincipal } from './find-principal.ts';
 import { UseCollector } from './format-uses.ts';
-import { iterateHolders } from './holders.ts';
+import { iterateHolders, readHostLogins } from './holders.ts';
 import { PageCollector, sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
 import { cacheAccess, type Caller, iterateCallers, iterateCallerUses, listHostIds } from './recorded-uses.ts';
@@ -43,6 +43,7 @@ import { formatRule, listRootRule } from './who-can.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
 import { isEntityContained } from '../holder.ts';
+import { type Actor, findObtainable } from './can-become.ts';
 
 /** Reports what a principal can do, has done and holds, and who belongs to it. */
 export async function reportPrincipal(
@@ -59,6 +60,7 @@ export async function reportPrincipal(
   for await (const caller of iterateCallers(context, listCallerScopes(context, found)))
     if (isCallerOf(context, found, caller)) callers.push(caller);
     else if (found.kind === 'entity' && listHostIds(caller).includes(found.id)) workloads.push(caller);
+  const logins = await listTokenPolicies(context, found, callers);
   return {
     kind: 'principal',
     principal: found.reference,
@@ -66,7 +68,8 @@ export async function reportPrincipal(
     credential_host: found.credentialHost ?? null,
     is_disabled: entity?.isDisabled === true,
     logins: listLogins(context, scope, entity).map(({ mountPath, name }) => ({ auth_mount: mountPath, name })),
-    ...(await describeAccess(context, found, callers)),
+    ...(await describeAccess(context, found, logins)),
+    ...(await findObtainable(context, scope, listActors(found, logins))),
     did: await listUses(context, found, [...callers, ...workloads]),
     holds: await listHeld(context, found),
     members: await listMembers(context, found, callers),
@@ -97,11 +100,11 @@ function isCallerOf(context: ReportContext, found: FoundPrincipal, caller: Calle
 async function describeAccess(
   context: ReportContext,
   found: FoundPrincipal,
-  callers: readonly Caller[],
+  logins: readonly TokenPolicies[],
 ): Promise<Pick<PrincipalReport, 'groups' | 'policies' | 'can'>> {
   const groups = new Map<string, PrincipalReport['groups']['items'][number]>();
   const assignments = new Map<string, Assignment & { readonly isStale: boolean }>();
-  for await (const holder of iterateOwnHolders(context, found, callers)) {
+  for await (const holder of iterateOwnHolders(context, found, logins)) {
     for (const { scope, group, chain } of listMemberships(context, holder)) {
       const reference = referToGroup(context, scope, group);
       if (reference !== null) groups.set(group.id, { group: reference, through: chain.slice(0, -1) });
@@ -141,11 +144,10 @@ type OwnHolder = Holder & { readonly isStale?: boolean };
 async function* iterateOwnHolders(
   context: ReportContext,
   found: FoundPrincipal,
-  callers: readonly Caller[],
+  logins: readonly TokenPolicies[],
 ): AsyncGenerator<OwnHolder> {
   const { scope: home } = found;
-  const token = found.kind === 'credential' ? found.token : undefined;
-  const entityId = found.kind === 'entity' ? found.id : (token?.entityId ?? '');
+  const entityId = getEntityId(found);
   const memberId = found.kind === 'group' ? found.group.id : entityId;
   // Unlike `resolveAccess`, this also describes a disabled entity.
   const acl = context.current.acls.compile(home.id, context.runtime.state(home.mounts.policy), []);
@@ -154,7 +156,7 @@ async function* iterateOwnHolders(
     acl,
     grants: [{ scope: home, acl, policies: [], identity: readIdentity(context.runtime, home, entityId) }],
   };
-  for await (const { policies, ...rest } of iterateTokenPolicies(context, found, callers))
+  for (const { policies, ...rest } of logins)
     yield { ...rest, access: own, memberId: entityId, tokenPolicies: policies };
   for (const scope of memberId === '' ? [] : [home, ...(await listDescendants(context, home))]) {
     await context.pace();
@@ -168,6 +170,31 @@ async function* iterateOwnHolders(
 
 type TokenPolicies = Pick<Subject, 'policies'> & { readonly role?: Grant | undefined; readonly isStale?: boolean };
 
+function getEntityId(found: FoundPrincipal): string {
+  if (found.kind === 'entity') return found.id;
+  return found.kind === 'credential' ? (found.token?.entityId ?? '') : '';
+}
+
+function listActors(found: FoundPrincipal, logins: readonly TokenPolicies[]): readonly Actor[] {
+  const subject = { scope: found.scope, entityId: getEntityId(found), policies: [] };
+  if (logins.length === 0) return [{ subject, group: found.kind === 'group' ? found.group : undefined }];
+  return logins.map(({ policies, role }) => ({
+    subject: { ...subject, policies },
+    role: found.kind === 'role' ? found.role : role,
+  }));
+}
+
+async function listTokenPolicies(
+  context: ReportContext,
+  found: FoundPrincipal,
+  callers: readonly Caller[],
+): Promise<readonly TokenPolicies[]> {
+  const distinct = new Map<string, TokenPolicies>();
+  for await (const one of iterateTokenPolicies(context, found, callers))
+    distinct.set(JSON.stringify([one.role?.path, one.policies, one.isStale === true]), one);
+  return [...distinct.values()];
+}
+
 async function* iterateTokenPolicies(
   context: ReportContext,
   found: FoundPrincipal,
@@ -179,6 +206,8 @@ async function* iterateTokenPolicies(
   if (found.kind === 'role') yield { policies: listRolePolicies(found.role) };
   if (found.kind === 'credential' && found.token !== undefined) yield toTokenSubject(roles, scope, found.token);
   if (found.kind !== 'entity') return;
+  const hostRole = (await readHostLogins(context, scope)).get(found.id);
+  if (hostRole !== undefined) yield { role: hostRole, policies: listRolePolicies(hostRole) };
   for (const { mountId, name } of listLogins(
     context,
     scope,
@@ -266,8 +295,8 @@ async function listMembers(
     if (principal !== null) members.set(entityId, { principal, through: [] });
   }
   const isRelevant = (_home: Scope, name: string): boolean => found.kind === 'policy' && name === found.name;
-  const search = { scope: found.scope, isRelevant, groupId: found.kind === 'group' ? found.group.id : undefined };
-  for await (const holder of found.kind === 'policy' || found.kind === 'group' ? iterateHolders(context, search) : []) {
+  const holders = iterateHolders(context, found.scope, found.kind === 'policy' ? isRelevant : undefined);
+  for await (const holder of found.kind === 'policy' || found.kind === 'group' ? holders : []) {
     const { principal } = holder;
     const through = findWayTo(context, found, holder);
     const key = principal.namespace + principal.path;

@@ -5,9 +5,10 @@ import { useResolutionMs } from '../../../apply/inventory/limits.ts';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { isEntityContained } from '../holder.ts';
 import * as stored from '../uses/read-uses.ts';
-import type { ReportContext, RoleIndex } from './context.ts';
+import type { ReportContext } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
 import type { PermissionSource } from '../../../request/authenticate.ts';
+import type { RoleIndex } from '../grants.ts';
 
 export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {}
 

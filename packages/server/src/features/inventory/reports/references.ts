@@ -8,6 +8,9 @@ import type { Grant } from '../grants.ts';
 import { isGeneratedEntityName } from '../resolve-principal.ts';
 import type { ReportContext } from './context.ts';
 import type { Access, TokenSubject } from './subjects.ts';
+import { getServicePath } from '@lockstep/service/names';
+import { readHostGroup } from '../../../apply/services/records.ts';
+import { findDerivationSource } from './derivation.ts';
 
 type Reference = ObjectReference | null;
 
@@ -15,10 +18,16 @@ export function referToPolicy({ visibility }: ReportContext, scope: Scope, name:
   return visibility.reveal(scope, { kind: 'policy', name, path: `sys/policies/acl/${name}` });
 }
 
-export function referToRole({ visibility }: ReportContext, scope: Scope, role: Grant | undefined): Reference {
-  return role === undefined
-    ? null
-    : visibility.reveal(scope, { kind: 'role', name: role.name || role.path, path: role.path });
+/** The definition of a service names its login role and its host group, so its readers see both roles. */
+export function referToRole(context: ReportContext, scope: Scope, role: Grant | undefined): Reference {
+  if (role === undefined) return null;
+  const source = findDerivationSource(context, scope, role.path);
+  const group =
+    source?.kind === 'host group' ? readHostGroup(context.runtime.state(scope.mounts.service), source.name) : undefined;
+  const services = group?.services ?? (source === undefined ? [] : [source.name]);
+  const object = { kind: 'role', name: role.name || role.path, path: role.path } as const;
+  const reference = context.visibility.reveal(scope, object, services.map(getServicePath));
+  return reference && source ? { ...reference, derived_from: source } : reference;
 }
 
 export function referToGroup({ visibility }: ReportContext, scope: Scope, { id, name }: Group): Reference {

@@ -63,7 +63,7 @@ async function buildInTurn(
     call,
     scope,
     current,
-    graph: new AccessGraph(runtime, call, pace),
+    graph: new AccessGraph(runtime, call, pace, visibility.top),
     visibility,
     range: fields,
     startMs,
@@ -73,7 +73,7 @@ async function buildInTurn(
     pace,
   };
   const queue = path === 'sys/access/unused' ? unusedQueues : queues;
-  const body = await queue.run(getTenantId(scope), () => build({ ...context, roles: new Map(), targets: new Map() }));
+  const body = await queue.run(getTenantId(scope), () => build({ ...context, targets: new Map() }));
   requireBoundedLength(body);
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
 }

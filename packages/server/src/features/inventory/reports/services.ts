@@ -7,9 +7,8 @@ import type { ServiceEnvironment } from '@lockstep/service/environment';
 import { expandService } from '@lockstep/service/expand-service';
 import { getServicePolicyName } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
-import { readHostGroup, readServiceRecord } from '../../../apply/services/records.ts';
+import { readServiceRecord } from '../../../apply/services/records.ts';
 import { createOwnerCheck } from '../../../request/owner-access.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 import { listFolders } from './engine-objects.ts';
@@ -19,26 +18,6 @@ import { resolveNeeds } from '@lockstep/service/needs';
 import { ServiceError } from '@lockstep/service/service-error';
 import { getNodeKey } from '../../../request/access-edges.ts';
 import { createMountFinder } from '../../../request/mount-finder.ts';
-
-export interface DerivationSource {
-  readonly kind: 'service' | 'host group';
-  readonly name: string;
-}
-
-/** Returns the service or host group that derives the policy or role at an API path, if any does. */
-export function findDerivationSource(
-  { runtime }: ReportContext,
-  scope: Scope,
-  path: string,
-): DerivationSource | undefined {
-  const [, prefix, name] = /\/(service[/-]|hosts-)([^/]+)$/.exec(path) ?? [];
-  if (name === undefined) return undefined;
-  const kind = prefix === 'hosts-' ? 'host group' : 'service';
-  const record = (kind === 'service' ? readServiceRecord : readHostGroup)(runtime.state(scope.mounts.service), name);
-  const mount = resolveMount(runtime, scope, 'read', path);
-  const isDerived = record?.derived.some((one) => one.mount === mount?.view.id && one.path === mount.relativePath);
-  return isDerived === true ? { kind, name } : undefined;
-}
 
 /**
  * Applies the write or deletion of a service to its policy in the overlay. A change of `runs_on` counts as a deletion, because

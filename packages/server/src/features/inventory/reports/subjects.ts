@@ -21,8 +21,11 @@ import {
   resolvePermissions,
 } from '../../../request/authenticate.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { type Grant, iterateGrants } from '../grants.ts';
-import { listLineage, type ReportContext, type RoleIndex } from './context.ts';
+import { type Grant, readRoleIndex, type RoleIndex } from '../grants.ts';
+import { listLineage, type ReportContext } from './context.ts';
+import type { EdgeContext } from '../../../request/access-edges.ts';
+
+type Scanner = Pick<EdgeContext, 'runtime' | 'pace'>;
 
 /** The inputs of a token's ACL. */
 export interface Subject {
@@ -45,6 +48,7 @@ export interface Login {
 /** The permissions of a subject or group in one namespace. */
 export interface Access extends Pick<Permissions, 'acl'> {
   readonly scope: Scope;
+  readonly tokenPolicies?: readonly string[];
   /** A group has no identity, so its grants list the groups. */
   readonly grants: readonly (NamespaceGrant & { readonly groups?: readonly Group[] })[];
 }
@@ -54,7 +58,7 @@ export function resolveAccess(source: PermissionSource, subject: Subject, scope:
   const { entityId, policies } = subject;
   const token = { entityId, policies, namespace: encodeNamespaceId(subject.scope.id) };
   const permissions = unlessDenied(() => resolvePermissions(source, token, scope));
-  return permissions && { scope, acl: permissions.acl, grants: permissions.grants };
+  return permissions && { scope, acl: permissions.acl, grants: permissions.grants, tokenPolicies: policies };
 }
 
 /** Returns the permissions that result from membership in a group of the namespace `home`, without any other policy. */
@@ -93,18 +97,12 @@ function unlessDenied<T>(resolve: () => T): T | undefined {
   }
 }
 
-export async function readRoles(context: ReportContext, scope: Scope): Promise<RoleIndex> {
-  const cached = context.roles.get(scope.id);
-  if (cached !== undefined) return cached;
-  const index = { all: new Array<Grant>(), byLogin: new Map<string, Grant>() };
-  for await (const grant of iterateGrants(context.runtime, scope, context.call)) {
-    await context.pace();
-    index.all.push(grant);
-    if (grant.kind !== 'group') index.byLogin.set(`${grant.mount.id}/${grant.name.toLowerCase()}`, grant);
-  }
-  context.roles.set(scope.id, index);
-  return index;
+export function readRoles({ graph }: ReportContext, scope: Scope): Promise<RoleIndex> {
+  return graph.readOnce(readRoleIndex, scope);
 }
+
+/** Returns a policy's namespace, followed by its API path. */
+export const getPolicyKey = (scope: Scope, name: string): string => `${scope.path}sys/policies/acl/${name}`;
 
 const loginsByRole = new WeakMap<Grant, Login>();
 
@@ -150,7 +148,7 @@ export function listVariants(subject: Subject & Login): readonly Subject[] {
   return nextPolicies.join() === policies.join() ? [subject] : [subject, { ...subject, policies: nextPolicies }];
 }
 
-export function iteratePolicyNames(context: ReportContext, { mounts }: Scope): AsyncGenerator<string> {
+export function iteratePolicyNames(context: Scanner, { mounts }: Scope): AsyncGenerator<string> {
   return iterateRecords(context, mounts.policy, policyPrefix, (name) => name);
 }
 
@@ -183,7 +181,7 @@ export function toTokenSubject(roles: RoleIndex, scope: Scope, token: Token): To
 
 /** Yields the defined results of `read` for the keys below a prefix. `read` receives the rest of the key. */
 export async function* iterateRecords<T>(
-  { runtime, pace }: ReportContext,
+  { runtime, pace }: Scanner,
   mount: MountId,
   prefix: string,
   read: (name: string) => T | undefined,

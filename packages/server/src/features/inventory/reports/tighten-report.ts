@@ -13,16 +13,25 @@ import type { PermissionSource } from '../../../request/authenticate.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
 import { listCompanions } from './companions.ts';
 import { listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';
-import { findLoss, listDecidingRules, listNeededCapabilities, resolveUseTarget } from './evaluate-use.ts';
+import {
+  type EvaluatedUse,
+  findLoss,
+  listDecidingRules,
+  listNeededCapabilities,
+  resolveUseTarget,
+} from './evaluate-use.ts';
 import { isCallerVisible } from './format-uses.ts';
 import { companionsSizeMax, pathsPerNarrowedRuleMax } from './limits.ts';
 import { sliceToPage } from './pages.ts';
 import { iteratePolicyCallers } from './policy-uses.ts';
-import { cacheAccess, type Use } from './recorded-uses.ts';
+import { cacheAccess } from './recorded-uses.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
-import { findDerivationSource } from './services.ts';
+import { findDerivationSource } from './derivation.ts';
+import { iterateDependents } from './dependents.ts';
+import { resolveCandidateAccess } from './holders.ts';
+import type { Access } from './subjects.ts';
 
-/** Proposes the smallest form of a policy that allows its recorded uses, and gives nobody new access. */
+/** Proposes the smallest form of a policy that allows its recorded uses and the needs of services, and gives nobody new access. */
 export async function reportTightened(context: ReportContext, given: string): Promise<ReportBody<TightenReport>> {
   const { runtime, scope, evidence, notes } = context;
   const name = parsePolicyName('policy', given);
@@ -38,9 +47,9 @@ export async function reportTightened(context: ReportContext, given: string): Pr
     );
   const source = findDerivationSource(context, scope, `sys/policies/acl/${name}`);
   if (source !== undefined)
-    notes.add(
-      `This policy is derived from the ${source.kind} "${source.name}", and lockstep apply undoes an edit. ` +
-        "Do not write the proposal; remove unused paths from the service's definition.",
+    throw new LockstepError(
+      'failed-precondition',
+      `policy "${name}" is derived from the ${source.kind} "${source.name}"; remove unused paths from the service's definition instead`,
     );
   const companions = await readCompanions(context, name);
   const { usage, callerCount } = await collectUsage(context, name);
@@ -94,13 +103,26 @@ async function collectUsage(
 ): Promise<{ readonly usage: ReadonlyMap<string, RuleUsage>; readonly callerCount: number }> {
   const usage = new Map<string, RuleUsage>();
   let callerCount = 0;
+  const add = (access: Access | undefined, use: EvaluatedUse): boolean => {
+    const rules = listDecidingRules(context, access, use).filter(
+      ({ scope, policy }) => scope.id === context.scope.id && policy === name,
+    );
+    for (const { text } of rules) usage.set(text, addUse(context, use, usage.get(text)));
+    return rules.length > 0;
+  };
+  for await (const dependent of iterateDependents(context, context.scope)) {
+    const access = resolveCandidateAccess(context, dependent, context.scope);
+    for (const need of dependent.needs) {
+      await context.pace();
+      if (add(access, need)) context.notes.add('The needs of declared services count as uses.');
+    }
+  }
   for await (const { caller, subjects, uses } of iteratePolicyCallers(context, context.scope, name)) {
     if (isCallerVisible(context, caller)) callerCount++;
     for (const resolve of subjects.map((subject) => cacheAccess(context.current, subject)))
       for (const use of uses) {
         await context.pace();
-        for (const { scope, policy, text } of listDecidingRules(context, resolve(use), use))
-          if (scope.id === context.scope.id && policy === name) usage.set(text, addUse(context, use, usage.get(text)));
+        add(resolve(use), use);
       }
   }
   return { usage, callerCount };
@@ -108,7 +130,7 @@ async function collectUsage(
 
 function addUse(
   context: ReportContext,
-  use: Use,
+  use: EvaluatedUse,
   usage: RuleUsage = { capabilities: new Set(), paths: new Map() },
 ): RuleUsage {
   const add = (known: Iterable<Capability> = []): ReadonlySet<Capability> =>
@@ -128,6 +150,15 @@ async function allowsRecordedUses(context: ReportContext, name: string, proposal
   const overlay = new StateOverlay(context.runtime);
   overlay.write(context.scope.mounts.policy, 0).put(policyStorageKey(name), encodeStoredPolicy(proposal));
   const proposed: PermissionSource = { state: (mount) => overlay.read(mount), acls: new AclCache() };
+  for await (const dependent of iterateDependents(context, context.scope)) {
+    const [before, after] = [context.current, proposed].map((current) =>
+      resolveCandidateAccess({ ...context, current }, dependent, context.scope),
+    );
+    for (const need of dependent.needs) {
+      await context.pace();
+      if (findLoss(context, need, before, after) !== undefined) return false;
+    }
+  }
   for await (const { subjects, uses } of iteratePolicyCallers(context, context.scope, name))
     for (const subject of subjects) {
       const [before, after] = [cacheAccess(context.current, subject), cacheAccess(proposed, subject)];

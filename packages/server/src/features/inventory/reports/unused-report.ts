@@ -13,7 +13,7 @@ import { PageCollector } from './pages.ts';
 import { isInPeriod } from './recorded-uses.ts';
 import { referToEntity, referToGroup, referToPolicy, referToRole } from './references.ts';
 import { iterateEntities, iterateGroups, iteratePolicyNames, readRoles } from './subjects.ts';
-import { findDerivationSource } from './services.ts';
+import { servicePolicyPrefix } from '@lockstep/service/names';
 
 /** A visible object that may be unused. */
 interface Candidate {
@@ -42,7 +42,7 @@ export async function reportUnused(
       for await (const candidate of source(context, scope, uses)) {
         const lastMs = uses.certain.get(scope.path + (candidate.key ?? candidate.path));
         const isUnused = lastMs === undefined || !isInPeriod(context, lastMs);
-        if (isUnused && isListed(context, scope, kind, candidate)) found.add([scope, candidate]);
+        if (isUnused && isListed(context, uses, scope, candidate)) found.add([scope, candidate]);
       }
     const { items, total } = found.toPage();
     return {
@@ -64,14 +64,18 @@ export async function reportUnused(
   return { unused, missing_policies: await findMissingPolicies(context, searched) };
 }
 
-/** A derived object cannot be deleted alone, so only a service's policy is listed. It represents the service. */
-function isListed(context: ReportContext, scope: Scope, kind: UnusedKind, { path }: Candidate): boolean {
-  const source = kind === 'policy' || kind.endsWith('role') ? findDerivationSource(context, scope, path) : undefined;
-  if (source === undefined) return true;
+/** Omits what a service or host depends on. A note names the services whose policies have no use. */
+function isListed(context: ReportContext, { needed }: LastUses, scope: Scope, { path, key }: Candidate): boolean {
+  if (!needed.has(scope.path + (key?.slice(path.length + 1) ?? path))) return true;
+  context.notes.add('This report omits what a declared service or a host depends on.');
+  const prefix = `sys/policies/acl/${servicePolicyPrefix}`;
+  if (!path.startsWith(prefix)) return false;
   context.notes.add(
-    'The policy service/NAME represents a service: remove it with lockstep service delete. Other derived objects are omitted.',
+    context.notes.size < context.range.limit
+      ? `The service ${scope.path}${path.slice(prefix.length)} has no recorded use. If it is obsolete, run lockstep service delete.`
+      : 'Further services have no recorded use. Raise the limit to list them.',
   );
-  return kind === 'policy' && source.kind === 'service';
+  return false;
 }
 
 function formatObject(

@@ -41,6 +41,11 @@ export class Visibility {
       : 'This report omits the callers and policies of ancestor namespaces.';
   }
 
+  /** The outermost namespace that the client sees completely, or else that of the request. */
+  get top(): Scope {
+    return readScope(this.#runtime, this.#sudoNamespace ?? this.#call.namespace.id);
+  }
+
   showsAll(scope: Scope): boolean {
     return this.#sudoNamespace !== undefined && isWithin(scope, this.#sudoNamespace);
   }
@@ -55,12 +60,20 @@ export class Visibility {
     return (operation === 'delete' || !path.startsWith('identity/')) && this.showsPath(scope, path);
   }
 
-  /** Returns a reference to an object, or null if the client may not see it. Reports build no reference in another way. */
-  reveal(scope: Scope, { kind, name, path }: Omit<ObjectReference, 'namespace'>): ObjectReference | null {
+  /**
+   * Returns a reference to an object, or null if the client may not see it. Reports build no reference in another way.
+   *
+   * @param namedAt - Other paths whose responses name the object.
+   */
+  reveal(
+    scope: Scope,
+    { kind, name, path }: Omit<ObjectReference, 'namespace'>,
+    namedAt: readonly string[] = [],
+  ): ObjectReference | null {
     const isShown =
       kind === 'token' || kind === 'secret-id'
         ? this.showsAll(scope)
-        : this.showsPath(scope, path) ||
+        : [path, ...namedAt].some((one) => this.showsPath(scope, one)) ||
           ((kind === 'entity' || kind === 'group') && this.showsPath(scope, `identity/${kind}/name/${name}`));
     return isShown ? { kind, namespace: scope.path, name, path } : null;
   }

@@ -1,4 +1,4 @@
-import type { AccessCondition, Page, PathGrant, ReportedRule } from '@lockstep/contract/access-reports';
+import type { AccessCondition, PathGrant, PathReport, ReportedRule } from '@lockstep/contract/access-reports';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { type AclRequestPath, getEffectiveCapabilities } from '@lockstep/policy/policy-path';
@@ -15,17 +15,21 @@ import {
 } from './evaluate-use.ts';
 import { iterateHolders, type VisibleHolder } from './holders.ts';
 import { rulesPerGrantMax } from './limits.ts';
-import { type Assignment, listAssignments } from './references.ts';
+import { type Assignment, listAssignments, referToPolicy } from './references.ts';
 import { type Access, resolveAccess } from './subjects.ts';
+import { hasConstraints } from '@lockstep/service/allows-need';
+import { type ChainEnd, findChains } from './chains.ts';
+import { isReserved } from './request-rules.ts';
 
 /** Lists the principals that can use a path, or any path below it if it ends in a slash. */
 export async function findWhoCan(
   context: ReportContext,
   scope: Scope,
   target: AclRequestPath,
-): Promise<Page<PathGrant>> {
+): Promise<Pick<PathReport, 'can' | 'indirect' | 'administrators' | 'are_chains_complete'>> {
   const { offset, limit } = context.range;
   const items: PathGrant[] = [];
+  const ends: ChainEnd[] = [];
   let total = 0;
   const isRelevant = (home: Scope, name: string): boolean => {
     const policy = readPolicy(context.runtime.state(home.mounts.policy), name);
@@ -37,12 +41,60 @@ export async function findWhoCan(
       policy.isRoot || patterns.some((pattern) => (isFolder(target) ? canMatchUnderPrefix : matchesPath)(pattern, path))
     );
   };
-  for await (const holder of iterateHolders(context, { scope, isRelevant })) {
+  for await (const holder of iterateHolders(context, scope, isRelevant)) {
     const evaluation = evaluate(context, holder, target);
+    ends.push(...listChainEnds(context, holder, target, evaluation));
     if (isRedundant(context, holder, target, evaluation)) continue;
     if (++total > offset && items.length < limit) items.push(explain(context, holder, evaluation));
   }
-  return { items, total };
+  const listCapabilities = (access: Access): readonly string[] => evaluate(context, { access }, target).capabilities;
+  return { can: { items, total }, ...(await findChains(context, scope, ends, listCapabilities)) };
+}
+
+function listChainEnds(
+  context: ReportContext,
+  holder: VisibleHolder & Pick<ChainEnd, 'candidate'>,
+  target: AclRequestPath,
+  { capabilities, paths, templates }: Evaluation,
+): readonly ChainEnd[] {
+  const { candidate, principal, access } = holder;
+  const rules = access.grants.flatMap((layer) => paths.flatMap((path) => listEffectiveRules(access, layer, path)));
+  const conditions = holder.conditions.concat(
+    templates.length > 0 ? 'template' : [],
+    rules.some(hasConstraints) ? 'constraints' : [],
+  );
+  const own = { candidate, principal, capabilities, conditions, steps: [] };
+  return [...(capabilities.length > 0 ? [own] : []), ...listChildTokens(context, holder, target, own)];
+}
+
+/** A token can create one with fewer policies, or an orphan without its entity, and so lose a rule that overrides a grant. */
+function listChildTokens(
+  context: ReportContext,
+  { access }: VisibleHolder,
+  target: AclRequestPath,
+  own: ChainEnd,
+): readonly ChainEnd[] {
+  const { subject } = own.candidate;
+  const { scope, policies } = subject;
+  const home = access.grants[0]?.acl;
+  const paths = ['auth/token/create', 'auth/token/create-orphan'].filter((path) =>
+    home?.capabilities(path).includes('update'),
+  );
+  return paths.flatMap((path) =>
+    policies.flatMap((name) => {
+      const entityId = path.endsWith('orphan') ? '' : subject.entityId;
+      const child = resolveAccess(context.current, { scope, entityId, policies: [name] }, access.scope);
+      const capabilities = child === undefined ? [] : evaluate(context, { access: child }, target).capabilities;
+      const to = context.visibility.showsPath(scope, path) ? referToPolicy(context, scope, name) : null;
+      if (to === null || capabilities.every((one) => own.capabilities.includes(one))) return [];
+      const step = { kind: 'can-issue', action: 'create a token with only', namespace: scope.path, path, to } as const;
+      return {
+        ...own,
+        capabilities,
+        steps: [{ ...step, conditions: ['its token can create tokens with a choice of policies'] }],
+      };
+    }),
+  );
 }
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
@@ -73,11 +125,19 @@ interface Evaluation {
   readonly templates: readonly SourceRule[];
 }
 
-function evaluate(context: ReportContext, { access, principal }: VisibleHolder, target: AclRequestPath): Evaluation {
+function evaluate(
+  context: ReportContext,
+  { access, principal }: Partial<VisibleHolder> & { readonly access: Access },
+  target: AclRequestPath,
+): Evaluation {
   const allowed = (isFolder(target) ? listSamples(context, access, target.path) : [target])
     .map((path) => ({ path, granted: getEffectiveCapabilities(access.acl, path) }))
-    .filter(({ granted }) => !granted.includes('deny'));
-  const hasIdentity = principal.kind !== 'role' && principal.kind !== 'group';
+    .filter(({ granted }) => !granted.includes('deny'))
+    .filter(
+      ({ granted, path }) =>
+        granted.includes('sudo') || granted.includes('root') || !isReserved(context, access, path.path),
+    );
+  const hasIdentity = principal?.kind !== 'role' && principal?.kind !== 'group';
   const templates = hasIdentity ? [] : listFittingTemplates(context, access, target);
   const all = [
     ...allowed.flatMap(({ granted }) => granted),
@@ -95,7 +155,7 @@ function listSamples({ visibility }: ReportContext, access: Access, folder: stri
   return [folder, ...samples.filter((path) => visibility.showsPath(access.scope, path))].map((path) => ({ path }));
 }
 
-function listFittingTemplates(
+export function listFittingTemplates(
   { runtime }: ReportContext,
   access: Access,
   target: AclRequestPath,

@@ -19,23 +19,36 @@ export function requireOwnDerivedRole(
   resolution: ResolvedRoute,
   caller: Caller | undefined,
 ): void {
-  const [role, prefix, name] = /^(service-|hosts-)(.+)$/.exec(findIssuingRole(resolution) ?? '') ?? [];
-  if (name === undefined) return;
-  const isService = prefix === serviceRolePrefix;
-  const policy = isService ? getServicePolicyName(name) : getHostGroupRoleName(name);
+  const { pathParameters } = resolution.target;
+  const policy = findReservingPolicy(runtime, scope, resolution, pathParameters);
+  if (policy === undefined) return;
   if (caller && ((caller.isFromOtherNamespace !== true && caller.policies.includes(policy)) || caller.hasSudo)) return;
-  const state = ignoreConflicts(runtime.state(scope.mounts.service), 'a role is derived for as long as it exists');
-  const record = isService ? readServiceRecord(state, name) : readHostGroup(state, name);
-  if (record?.derived.some(({ mount }) => mount === resolution.mount.view.id) === true)
-    throw new LockstepError(
-      'denied',
-      `permission denied: role "${role}" is reserved for tokens with the policy "${policy}"`,
-    );
+  throw new LockstepError(
+    'denied',
+    `permission denied: role "${findIssuingRole(resolution, pathParameters)}" is reserved for tokens with the policy "${policy}"`,
+  );
 }
 
-function findIssuingRole({ mount: { engine }, route, target }: ResolvedRoute): string | undefined {
-  if (engine.kind === 'pki') return target.pathParameters['role'];
-  return engine.kind === 'spiffe' && route.path.startsWith('role/:name/mint')
-    ? target.pathParameters['name']
-    : undefined;
+type MountedRoute = Pick<ResolvedRoute, 'mount' | 'route'>;
+type PathParameters = ResolvedRoute['target']['pathParameters'];
+
+/** Returns the policy for whose tokens a request's role is reserved, or undefined if the role is not derived. */
+export function findReservingPolicy(
+  runtime: Pick<StateReader, 'state'>,
+  scope: Scope,
+  route: MountedRoute,
+  parameters: PathParameters,
+): string | undefined {
+  const [, prefix, name] = /^(service-|hosts-)(.+)$/.exec(findIssuingRole(route, parameters) ?? '') ?? [];
+  if (name === undefined) return undefined;
+  const isService = prefix === serviceRolePrefix;
+  const state = ignoreConflicts(runtime.state(scope.mounts.service), 'a role is derived for as long as it exists');
+  const record = isService ? readServiceRecord(state, name) : readHostGroup(state, name);
+  if (record?.derived.some(({ mount }) => mount === route.mount.view.id) !== true) return undefined;
+  return isService ? getServicePolicyName(name) : getHostGroupRoleName(name);
+}
+
+function findIssuingRole({ mount: { engine }, route }: MountedRoute, parameters: PathParameters): string | undefined {
+  if (engine.kind === 'pki') return parameters['role'];
+  return engine.kind === 'spiffe' && route.path.startsWith('role/:name/mint') ? parameters['name'] : undefined;
 }

@@ -1,0 +1,22 @@
+import {
+  declareTrustSettings,
+  type EngineEdges,
+  identifyIssuerUrl,
+  identifyJwk,
+} from '@lockstep/contract/engine-edges';
+import { parsePemKeys } from '../signed-token/verify-signature.ts';
+import { findConfig } from './config.ts';
+
+export const edges: EngineEdges = {
+  trustSettings: declareTrustSettings(),
+  findTrust: async (call) => {
+    const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
+    const signers = [
+      ...[discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '').map(identifyIssuerUrl),
+      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).map(({ key }) =>
+        identifyJwk(key.export({ format: 'jwk' })),
+      ),
+    ];
+    return () => ({ signers });
+  },
+};

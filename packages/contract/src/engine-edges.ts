@@ -1,0 +1,62 @@
+// What an engine adds to the access graph: the requests with which a client can obtain the access of another.
+import type { Call } from './engine.ts';
+import type { JsonObject } from './json.ts';
+
+/** An auth method without this declaration is reported as unknown. Paths are relative to the mount. */
+export interface EngineEdges {
+  /** The requests that can give any access in the namespace. Routes with a `grantsPolicies` field need no entry. */
+  readonly administration?: readonly EdgeRequest[];
+  /** The requests that decide whom the mount trusts, and so lead to each of its roles and entities. */
+  readonly trustSettings?: readonly EdgeRequest[];
+  /** Lists the requests, other than a write of the role, that lead to a token of a role or user. */
+  readonly listRoleRequests?: (name: string, role: JsonObject) => readonly EdgeRequest[];
+  /** Returns a function that describes the signed credentials which a role accepts. */
+  readonly findTrust?: (call: Call) => Promise<(role: string) => Trust>;
+  /** Lists the signed credentials that the mount issues. */
+  readonly listIssuances?: (call: Call) => Promise<readonly Issuance[]>;
+}
+
+export interface EdgeRequest {
+  readonly kind: 'can-issue' | 'can-redefine';
+  /** May have the wildcards of a policy. */
+  readonly path: string;
+  /** Completes "can …". The name of the edge's target follows, unless that is a namespace. */
+  readonly action: string;
+  /** Completes "only if …". It must name no object, because the reader may not see it. */
+  readonly condition?: string | undefined;
+  /** A path whose read satisfies `condition`. */
+  readonly conditionPath?: string;
+  /** The default is a write. */
+  readonly isRead?: boolean;
+  readonly needsSudo?: boolean;
+  /** The request must be able to set one of these fields. */
+  readonly fields?: readonly string[];
+}
+
+/** A login may accept an {@link Issuance} if they share a signer, and their SPIFFE IDs overlap. */
+export interface Trust {
+  /** The key identifiers of CAs in hex, and the results of {@link identifyJwk} and {@link identifyIssuerUrl}. */
+  readonly signers: readonly string[];
+  /** With the wildcards of a policy. Undefined if the names are not known. */
+  readonly spiffeIds?: readonly string[];
+}
+
+export interface Issuance extends Trust {
+  readonly requests: readonly EdgeRequest[];
+}
+
+/** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */
+export function identifyJwk({ n, x }: { readonly n?: string; readonly x?: string }): string {
+  return `jwk:${n ?? x}`;
+}
+
+/** Reduces the URL of an issuer or its keys to the API path of the issuer. A cluster can have any host name. */
+export function identifyIssuerUrl(url: string): string {
+  return `url:${url.replace(/^.*?\/v1\//, '').replace(/\/(?:\.well-known\/.*|provider\/.*|trust_bundle\/.*)?$/, '')}`;
+}
+
+/** Declares the path at which an auth method's identity provider is configured. */
+export function declareTrustSettings(path = 'config'): readonly EdgeRequest[] {
+  const condition = 'it can present a credential that the new settings accept';
+  return [{ kind: 'can-redefine', path, action: 'configure the auth method of', condition }];
+}

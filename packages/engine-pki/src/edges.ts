@@ -1,0 +1,26 @@
+import type { EdgeRequest, EngineEdges } from '@lockstep/contract/engine-edges';
+import type { Route } from '@lockstep/contract/engine';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
+import { findIssuerById } from './issuers/load-issuer.ts';
+import { issuerPrefix } from './keys.ts';
+
+/** The settings with which a client can obtain certificates without one of the issuing routes. */
+const settingsPaths = ['config/acme', 'delegations/+'];
+
+/** Each issuing route leads to the logins that trust one of the mount's issuers, or a CA above it. */
+export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issues'>[]): EngineEdges {
+  const paths = routes.flatMap(({ path, issues }) => (issues === undefined ? [] : path.replaceAll(/:\w+/g, '+')));
+  const requests = [...paths, ...settingsPaths].map(
+    (path): EdgeRequest => ({ kind: 'can-issue', path, action: 'issue a certificate for' }),
+  );
+  return {
+    listIssuances: async ({ state }) => {
+      const signers = new Set<string>();
+      for await (const key of scanKeys(state, issuerPrefix))
+        for (const { der } of findIssuerById(state, key.slice(issuerPrefix.length))?.chain ?? [])
+          for (const id of listKeyIdentifiers(der)) signers.add(id);
+      return [{ signers: [...signers], requests }];
+    },
+  };
+}

@@ -1,0 +1,151 @@
+// Matches the certificates, SVIDs and identity tokens that mounts issue with the logins that accept them, in any namespace.
+import { findAliasByName } from '@lockstep/auth/identity/read-identity';
+import type { MountView } from '@lockstep/contract/engine';
+import type { Issuance, Trust } from '@lockstep/contract/engine-edges';
+import { canPatternsOverlap } from '@lockstep/policy/pattern-overlap';
+import { matchesPath, parsePathPattern } from '@lockstep/policy/rule';
+import { getServiceRoleName } from '@lockstep/service/names';
+import { readServiceRecord } from '../../../apply/services/records.ts';
+import { type AccessEdge, type AccessNode, buildRequestEdge, type EdgeContext } from '../../../request/access-edges.ts';
+import { createRequesterCall } from '../../../request/nested-requests.ts';
+import type { ResolvedMount } from '../../../request/resolution.ts';
+import { listMountedEngines, resolveMount } from '../../../request/resolve-mount.ts';
+import type { Scope } from '../../../request/scope.ts';
+import { getScanState, scanScopes } from '../credentials.ts';
+import { type Grant, readRoleIndex } from '../grants.ts';
+
+/** Maximum number of issuers, and of their SPIFFE IDs, that one graph reads. Further ones are reported as unknown. */
+const issuerUnitsMax = 200_000;
+/** Reading a mount's keys costs about as much as this many SPIFFE IDs. */
+const unitsPerMount = 40;
+
+interface Issuer extends Issuance {
+  readonly scope: Scope;
+  readonly mountPath: string;
+}
+
+const isLiteral = (id: string): boolean => !/[+*]/.test(id);
+
+/** Yields the requests whose credentials may log in to `mount`, with a role or under the name of an alias. */
+export async function* iterateTrustEdges(
+  context: EdgeContext,
+  mount: ResolvedMount,
+  login: Grant | string,
+  to: AccessNode,
+): AsyncGenerator<AccessEdge> {
+  const trusts = mount.engine.inventory?.edges?.findTrust && (await context.readOnce(readTrusts, to.scope));
+  const isAlias = typeof login === 'string';
+  const trust = trusts?.get(isAlias ? mount.view.path : login.path);
+  if (trust === undefined || trust.signers.length === 0) return;
+  const accepted = isAlias && login.startsWith('spiffe://') ? [login] : trust.spiffeIds;
+  const issuers = await context.readOnce(readIssuers, context.top);
+  for (const issuer of new Set(trust.signers.flatMap((signer) => issuers.get(signer) ?? []))) {
+    await context.pace();
+    const ids = (await selectIds(context, issuer, accepted))?.filter(
+      (id) => !isOtherService(context, issuer.scope, id, { mount: mount.view, name: isAlias ? undefined : login.name }),
+    );
+    if (ids?.length === 0) continue;
+    const name = isAlias || accepted === undefined ? undefined : ids?.find(isLiteral);
+    const criteria = { mountAccessor: mount.view.accessor, name: name ?? '', isGroupAlias: false };
+    const entityId = findAliasByName(getScanState(context.runtime, to.scope.mounts.identity), criteria)?.ownerId;
+    for (const request of issuer.requests) {
+      const condition =
+        request.condition ?? (name === undefined ? "the login accepts the credential's names" : undefined);
+      yield { ...buildRequestEdge({ ...request, condition }, to, issuer.mountPath, issuer.scope), entityId };
+    }
+  }
+}
+
+async function selectIds(
+  { pace }: EdgeContext,
+  { spiffeIds: issued }: Issuer,
+  accepted: Trust['spiffeIds'],
+): Promise<Trust['spiffeIds']> {
+  if (issued === undefined || accepted === undefined) return issued;
+  const selected = new Set<string>();
+  for (const pattern of accepted.map(parsePathPattern)) {
+    await pace();
+    for (const id of issued)
+      if (isLiteral(id) ? matchesPath(pattern, id) : canPatternsOverlap(pattern, parsePathPattern(id)))
+        selected.add(id);
+  }
+  return [...selected];
+}
+
+/** The SVID of a service logs in only to that service's role. See `confineServiceLogin`. */
+function isOtherService(
+  { runtime }: EdgeContext,
+  issuer: Scope,
+  id: string,
+  role: { readonly mount: MountView; readonly name: string | undefined },
+): boolean {
+  const name = /^spiffe:\/\/[^/]+\/service\/([a-z\d-]+)$/.exec(id)?.[1];
+  const service =
+    name === undefined ? undefined : readServiceRecord(getScanState(runtime, issuer.mounts.service), name);
+  if (service === undefined) return false;
+  return (
+    service.loginMount !== role.mount.id || (role.name !== undefined && role.name !== getServiceRoleName(service.name))
+  );
+}
+
+/** Returns a namespace's auth mounts by accessor. */
+export async function readMounts(
+  { runtime, pace }: EdgeContext,
+  scope: Scope,
+): Promise<ReadonlyMap<string, ResolvedMount>> {
+  const mounts = new Map<string, ResolvedMount>();
+  for (const { path } of listMountedEngines(runtime, scope)) {
+    await pace();
+    const mount = path.startsWith('auth/') ? resolveMount(runtime, scope, 'read', path) : undefined;
+    if (mount !== undefined) mounts.set(mount.view.accessor, mount);
+  }
+  return mounts;
+}
+
+/** Returns what each role accepts, by its path. A mount's path has the signers of all its roles. */
+async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, Trust>> {
+  const trusts = new Map<string, Trust>();
+  const { byMount } = await context.readOnce(readRoleIndex, scope);
+  for (const { view, engine } of (await context.readOnce(readMounts, scope)).values()) {
+    await context.pace();
+    const findTrust = await engine.inventory?.edges?.findTrust?.(
+      createRequesterCall(context.runtime, context.requester, view),
+    );
+    if (findTrust === undefined) continue;
+    const signers = new Set<string>();
+    for (const { name, path } of byMount.get(view.id) ?? []) {
+      await context.pace();
+      const trust = findTrust(name);
+      trusts.set(path, trust);
+      for (const signer of trust.signers) signers.add(signer);
+    }
+    trusts.set(view.path, { signers: [...signers] });
+  }
+  return trusts;
+}
+
+/** Returns the issuers of a namespace and its descendants, by signer. */
+async function readIssuers(context: EdgeContext, top: Scope): Promise<ReadonlyMap<string, readonly Issuer[]>> {
+  const { runtime } = context;
+  const bySigner = new Map<string, Issuer[]>();
+  let units = 0;
+  for await (const scope of scanScopes(runtime, top))
+    for (const { path, engine } of listMountedEngines(runtime, scope)) {
+      const list = engine.inventory?.edges?.listIssuances;
+      const view = list && resolveMount(runtime, scope, 'read', path)?.view;
+      if (list === undefined || view === undefined) continue;
+      await context.pace();
+      units += unitsPerMount;
+      if (units > issuerUnitsMax) {
+        context.unknownPaths.push({ kind: 'path', scope, name: path });
+        return bySigner;
+      }
+      for (const issuance of await list(createRequesterCall(runtime, context.requester, view))) {
+        const issuer = { ...issuance, scope, mountPath: path };
+        units += issuance.spiffeIds?.length ?? 0;
+        for (const id of new Set(issuer.signers))
+          if (bySigner.get(id)?.push(issuer) === undefined) bySigner.set(id, [issuer]);
+      }
+    }
+  return bySigner;
+}

@@ -1,0 +1,131 @@
+// Searches the access graph forwards, from a principal to those whose access it can obtain.
+import type { ChainStep, PrincipalReport } from '@lockstep/contract/access-reports';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import { readGroup } from '@lockstep/auth/identity/read-identity';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import type { AccessNode } from '../../../request/access-edges.ts';
+import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
+import { type ChainTarget, readTarget, searchWithinLimits, takeStep } from './chain-steps.ts';
+import { listRelatives, type ReportContext } from './context.ts';
+import { type Candidate, resolveCandidateAccess } from './holders.ts';
+import { indexedRulesMax, searchedNamespacesMax } from './limits.ts';
+import { PageCollector } from './pages.ts';
+import { listAllowingPolicies, type RequestEdge } from './request-rules.ts';
+import {
+  getPolicyKey,
+  iterateEntities,
+  iterateGroups,
+  listOptionalPolicies,
+  listRolePolicies,
+  readRoles,
+} from './subjects.ts';
+import { listPoliciesIn } from './policy-uses.ts';
+
+export type Actor = Pick<Candidate, 'subject' | 'role' | 'group'>;
+type Steps = readonly ChainStep[];
+/** The edges of one namespace's requests, by the policies that may allow them. */
+type EdgesByPolicy = Map<string, { readonly edge: RequestEdge; readonly target: ChainTarget }[]>;
+
+const isCertain = (steps: Steps | undefined): boolean =>
+  steps?.every(({ conditions }) => conditions.length === 0) === true;
+
+/** Finds one chain to each role, entity, group and namespace whose access one of `starts` can obtain. */
+export async function findObtainable(
+  context: ReportContext,
+  scope: Scope,
+  starts: readonly Actor[],
+): Promise<Pick<PrincipalReport, 'can_become' | 'are_chains_complete'>> {
+  const found = new Map<ChainTarget, Steps>();
+  const isComplete = await searchWithinLimits(context, async (count) => {
+    if (starts.some(({ subject }) => subject.policies.includes(rootPolicyName))) return;
+    const index = await indexEdges(context, scope);
+    const queue = starts.map((actor): readonly [Actor, Steps] => [actor, []]);
+    // The loop also visits the entries that it adds.
+    for (const [actor, before] of queue)
+      for await (const { access, edge, target } of iterateRequests(context, index, actor)) {
+        if (isCertain(before) ? isCertain(found.get(target)) : found.has(target)) continue;
+        await count();
+        const taken = await takeStep(
+          context,
+          { access, role: actor.role, entityId: actor.subject.entityId },
+          edge,
+          target,
+        );
+        if (taken === undefined || (found.has(target) && !isCertain([taken.step]))) continue;
+        const actors = await listActors(context, target, taken.entityId);
+        if (actors[0] && resolveCandidateAccess(context, actors[0], target.node.scope) === undefined) continue;
+        const steps = [...before, taken.step];
+        found.set(target, steps);
+        for (const next of actors) queue.push([next, steps]);
+      }
+  });
+  const page = new PageCollector<{ readonly steps: Steps }>(context.range, ({ steps }) =>
+    steps.at(-1)?.to === null ? -1 : Number(!isCertain(steps)),
+  );
+  for (const steps of found.values()) page.add({ steps });
+  return { can_become: page.toPage(), are_chains_complete: isComplete };
+}
+
+async function* iterateRequests(context: ReportContext, index: ReadonlyMap<NamespaceId, EdgesByPolicy>, actor: Actor) {
+  for (const [id, byPolicy] of index) {
+    await context.pace();
+    const scope = findScope(context.runtime, id);
+    const access = scope && isWithin(scope, actor.subject.scope.id) && resolveCandidateAccess(context, actor, scope);
+    if (!access) continue;
+    for (const key of access.grants.flatMap((grant) => grant.policies.map((name) => getPolicyKey(grant.scope, name))))
+      for (const entry of byPolicy.get(key) ?? []) {
+        await context.pace();
+        yield { ...entry, access };
+      }
+  }
+}
+
+async function listActors(
+  context: ReportContext,
+  { node, role }: ChainTarget,
+  entityId: string,
+): Promise<readonly Actor[]> {
+  const { kind, scope, name } = node;
+  if (kind === 'namespace') return [];
+  const group = kind === 'group' ? readGroup(context.runtime.state(scope.mounts.identity), name) : undefined;
+  const chosen =
+    role?.kind === 'token-role' ? [...role.policies, ...(await listOptionalPolicies(context, scope, role))] : [];
+  const choices = [role === undefined ? [] : listRolePolicies(role), ...chosen.map((policy) => [policy])];
+  return choices.map((policies) => ({ subject: { scope, entityId, policies }, role, group }));
+}
+
+async function indexEdges(context: ReportContext, home: Scope): Promise<ReadonlyMap<NamespaceId, EdgesByPolicy>> {
+  const index = new Map<NamespaceId, EdgesByPolicy>();
+  let size = 0;
+  for await (const node of iterateNodes(context, home)) {
+    const target = await readTarget(context, node);
+    if (target === undefined) continue;
+    for (const edge of target.edges) {
+      const entry = { edge, target };
+      const byPolicy: EdgesByPolicy = index.get(edge.from.scope.id) ?? new Map();
+      index.set(edge.from.scope.id, byPolicy);
+      for (const key of await listAllowingPolicies(context, edge)) {
+        if (++size > indexedRulesMax)
+          throw new LockstepError('too-large', 'the policies allow too many requests to index');
+        if (byPolicy.get(key)?.push(entry) === undefined) byPolicy.set(key, [entry]);
+      }
+    }
+  }
+  return index;
+}
+
+/** Omits the entities without policies, because they add nothing to a role. */
+async function* iterateNodes(context: ReportContext, home: Scope): AsyncGenerator<AccessNode> {
+  const scopes = await listRelatives(context, home);
+  for (const scope of scopes.slice(0, searchedNamespacesMax)) {
+    yield { kind: 'namespace', scope, name: '' };
+    for (const { path } of (await readRoles(context, scope)).all) yield { kind: 'role', scope, name: path };
+    for await (const { id } of iterateGroups(context, scope)) yield { kind: 'group', scope, name: id };
+    for await (const { id } of iterateEntities(context, scope))
+      if (listPoliciesIn(context, scope, { scope, entityId: id, policies: [] }).length > 0)
+        yield { kind: 'entity', scope, name: id };
+  }
+  const next = scopes[searchedNamespacesMax];
+  if (next !== undefined) context.graph.unknownPaths.push({ kind: 'namespace', scope: next, name: '' });
+}

@@ -1,0 +1,162 @@
+// Checks and describes one step of a chain, for the searches in both directions.
+import { readGroup } from '@lockstep/auth/identity/read-identity';
+import type { ChainStep, ObjectReference } from '@lockstep/contract/access-reports';
+import { LockstepError } from '@lockstep/contract/errors';
+import { getStringArrayField } from '@lockstep/contract/json';
+import { serviceRolePrefix } from '@lockstep/service/names';
+import type { AccessNode } from '../../../request/access-edges.ts';
+import { readIdentity } from '../../../request/authenticate.ts';
+import { readMfaConstraints } from '../../../request/login/mfa-constraints.ts';
+import { findServiceRetirement } from '../../../request/service-links.ts';
+import type { Grant } from '../grants.ts';
+import { readMounts } from '../graph/trust-edges.ts';
+import { isEntityContained } from '../holder.ts';
+import type { ReportContext } from './context.ts';
+import { chainChecksMax } from './limits.ts';
+import { referToEntity, referToGroup, referToRole } from './references.ts';
+import { findAllowedRequest, type RequestEdge } from './request-rules.ts';
+import { type Access, readRoles } from './subjects.ts';
+
+/** A visible role, entity, group or namespace, with the requests that lead to it. */
+export interface ChainTarget {
+  readonly node: AccessNode;
+  /** Null for a namespace. */
+  readonly reference: ObjectReference | null;
+  readonly role: Grant | undefined;
+  /** The entity itself, the one that all logins of the role have, or empty. */
+  readonly entityId: string;
+  /** The path of the AppRole whose hosts run the role's service. */
+  readonly hostRole: string | undefined;
+  readonly conditions: readonly string[];
+  readonly edges: readonly RequestEdge[];
+}
+
+/** Whoever sends a request. `access` is resolved in the request's namespace. */
+export interface Sender {
+  readonly access: Access;
+  readonly role: Grant | undefined;
+  readonly entityId: string;
+}
+
+/** Returns undefined if the client may not see the node. The login role of a service or host group stands for it. */
+export async function readTarget(context: ReportContext, node: AccessNode): Promise<ChainTarget | undefined> {
+  const { graph } = context;
+  const role = node.kind === 'role' ? (await readRoles(context, node.scope)).byPath.get(node.name) : undefined;
+  const reference = role === undefined ? referToIdentity(context, node) : referToRole(context, node.scope, role);
+  if (reference === null && node.kind !== 'namespace') return undefined;
+  const [source] = role === undefined ? [] : await graph.listEdges('to', node, ['logs-in-as']);
+  const edges: RequestEdge[] = [];
+  for (const one of [source?.from ?? [], node].flat())
+    for (const { request, ...edge } of await graph.listEdges('to', one, ['can-issue', 'can-redefine']))
+      if (request !== undefined) edges.push({ ...edge, request });
+  const [place] = source === undefined ? [] : await graph.listEdges('to', source.from, ['runs']);
+  const entityId =
+    node.kind === 'entity' ? node.name : await findLogin(context, role && (source?.from ?? node), 'entity');
+  const hostRole = await findLogin(context, place?.from, 'role');
+  return {
+    node,
+    reference,
+    role,
+    edges,
+    hostRole,
+    entityId: entityId ?? '',
+    conditions: [source?.condition ?? []].flat(),
+  };
+}
+
+/** Returns the name of the entity or role as which a node logs in. */
+export async function findLogin(
+  { graph }: ReportContext,
+  node: AccessNode | undefined,
+  kind: 'entity' | 'role',
+): Promise<string | undefined> {
+  return node && (await graph.listEdges('from', node, ['logs-in-as'])).find(({ to }) => to.kind === kind)?.to.name;
+}
+
+function referToIdentity(context: ReportContext, { kind, scope, name }: AccessNode): ObjectReference | null {
+  if (kind === 'entity') return referToEntity(context, scope, name);
+  const group = kind === 'group' ? readGroup(context.runtime.state(scope.mounts.identity), name) : undefined;
+  return group === undefined ? null : referToGroup(context, scope, group);
+}
+
+/** Returns the step, and the entity of the token that it yields. Returns undefined if the sender may not send the request. */
+export async function takeStep(
+  context: ReportContext,
+  sender: Sender,
+  edge: RequestEdge,
+  target: ChainTarget,
+): Promise<{ readonly step: ChainStep; readonly entityId: string } | undefined> {
+  const { role, hostRole, node } = target;
+  const isHost =
+    hostRole !== undefined && sender.role?.path === hostRole && sender.role.mount.namespace === node.scope.id;
+  const runs = isHost && edge.from.name.includes(`/role/${sender.role?.name}/`);
+  const kind = runs ? 'runs' : edge.request.kind;
+  const allowed = findAllowedRequest(context, sender.access, { ...edge, kind });
+  if (allowed === undefined) return undefined;
+  const entityId = inheritsEntity(target) ? sender.entityId : (edge.entityId ?? target.entityId);
+  const conditions = [
+    ...allowed.conditions,
+    ...target.conditions,
+    ...(await listLoginConditions(context, target, entityId)),
+  ];
+  if (
+    role?.kind === 'token-role' &&
+    (sender.role?.data['token_type'] === 'batch' || sender.role?.data['token_num_uses'])
+  )
+    conditions.push('its own token is a service token without a limit of uses');
+  const service =
+    hostRole === undefined || isHost || conditions.length > 0 ? undefined : role?.name.slice(serviceRolePrefix.length);
+  if (service !== undefined && findServiceRetirement(context.runtime, node.scope.id, service) !== undefined)
+    conditions.push("the service's last move or deletion is more than 32 days old");
+  const request = { namespace: edge.from.scope.path, path: allowed.path };
+  return {
+    entityId,
+    step: { kind, action: runs ? 'run' : edge.request.action, ...request, to: target.reference, conditions },
+  };
+}
+
+/** Reports whether a target's tokens have the entity of their creator. */
+export const inheritsEntity = ({ role }: ChainTarget): boolean =>
+  role?.kind === 'token-role' && role.data['orphan'] !== true;
+
+async function listLoginConditions(
+  { runtime, graph }: ReportContext,
+  { role, node: { scope } }: ChainTarget,
+  entityId: string,
+): Promise<readonly string[]> {
+  const conditions: string[] = [];
+  if (entityId !== '' && isEntityContained(runtime, scope, entityId)) conditions.push('the containment is released');
+  if (role === undefined) return conditions;
+  if (['token_bound_cidrs', 'secret_id_bound_cidrs'].some((field) => getStringArrayField(role.data, field).length > 0))
+    conditions.push('it connects from an address that the role allows');
+  const mountAccessor = role.mount.accessor;
+  const mountType = (await graph.readOnce(readMounts, scope)).get(mountAccessor)?.engine.kind ?? '';
+  const login = { mountAccessor, mountType, identity: readIdentity(runtime, scope, entityId) };
+  if (readMfaConstraints(runtime, scope, login).length > 0) conditions.push('it passes MFA');
+  return conditions;
+}
+
+/**
+ * Runs a search, which calls `count` before each check of a step. Adds a note and returns false if chains may be missing,
+ * because the search has reached a limit, or the edges of a mount are unknown.
+ */
+export async function searchWithinLimits(
+  { graph, notes, visibility, pace }: ReportContext,
+  search: (count: () => Promise<void>) => Promise<void>,
+): Promise<boolean> {
+  let checks = 0;
+  try {
+    await search(() => {
+      if (++checks > chainChecksMax) throw new LockstepError('too-large', `the search exceeds ${chainChecksMax} steps`);
+      return pace();
+    });
+  } catch (error) {
+    if (!(error instanceof LockstepError) || error.code !== 'too-large') throw error;
+    notes.add(`Further chains are unknown, because ${error.message}.`);
+    return false;
+  }
+  const unknown = graph.unknownPaths.filter(({ scope, name }) => visibility.showsPath(scope, `${name}*`));
+  for (const { scope, name } of unknown)
+    notes.add(`It is unknown who can obtain access through ${scope.path}${name}. Review that mount separately.`);
+  return unknown.length === 0;
+}
