@@ -144,6 +144,18 @@ describe('the access reports', () => {
     await page.getByRole('button', { name: 'Save' }).waitFor();
   });
 
+  browserTest('show who can obtain the access of a role', async (page) => {
+    await write('sys/policies/acl/ledger', { policy: 'path "secret/data/ledger" { capabilities = ["read"] }' });
+    await write('auth/approle/role/ledger', { token_policies: 'ledger' });
+    await write('sys/policies/acl/issue', {
+      policy: 'path "auth/approle/role/ledger/secret-id" { capabilities = ["update"] }',
+    });
+    await write('identity/group/name/issuers', { policies: 'issue' });
+    await open(page, '#/access/path/secret%2Fledger');
+    await follow(getRegion(page, 'Access through another principal'), 'issuers');
+    await getRegion(page, 'Can become').getByText('only if it knows the role ID').waitFor();
+  });
+
   browserTest('switch to the namespace of a linked object', async (page) => {
     await write('sys/namespaces/shop');
     await write('shop/identity/entity/name/clerk', { policies: ['absent'] });

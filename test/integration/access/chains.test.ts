@@ -128,6 +128,13 @@ describe('who can', () => {
     await (await denied.createToken({ policies: ['reader'] })).send('GET', secret);
   });
 
+  test('follows a templated rule for the entity that it fits', async () => {
+    await admin.write('sys/policies/acl/own', { policy: rule('auth/token/create/{{identity.entity.name}}', 'update') });
+    for (const name of ['app', 'unrelated']) await admin.write(`identity/entity/name/${name}`, { policies: 'own' });
+    const report = await reportPath(admin);
+    expect([findChain(report, 'app'), findChain(report, 'unrelated')]).toEqual(['create a token with app', undefined]);
+  });
+
   test('omits a rule for a derived role that the pipeline overrides', async () => {
     const name = await createGroup(admin, rule('pki/issue/*', 'update'));
     const { can } = await reportPath(admin, 'pki/issue/service-shop-orders');

@@ -5,6 +5,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant, job, rule } from './team.fixture.ts';
+import { defaultPolicyText } from '@lockstep/policy/built-in';
 
 let node: TestNode;
 let root: Session;
@@ -54,7 +55,8 @@ test.each([
   [remove('pki/roles/service-shop-job'), 'shop-job'],
   [remove('sys/policies/acl/hosts-web'), 'shop-web web'],
   [remove('sys/services/shop-web'), ''],
-  [write('sys/policies/acl/default', { policy: rule('flat/shop/key', 'deny') }), 'shop-web'],
+  [write('sys/policies/acl/default', { policy: defaultPolicyText + rule('flat/shop/key', 'deny') }), 'shop-web'],
+  [write('sys/policies/acl/default', { policy: rule('flat/shop/key', 'deny') }), 'shop-job shop-web web'],
   [write('auth/jwt/role/service-shop-job', { token_policies: [] }), 'shop-job'],
   [write('auth/spiffe/config', { audience: [] }), 'shop-web'],
   [write('sys/mounts/flat/tune', { options: { version: '2' } }), 'shop-web'],

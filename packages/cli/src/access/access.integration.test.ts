@@ -66,6 +66,18 @@ describe('access', () => {
     },
   );
 
+  test('prints each step of a chain, in both directions', async () => {
+    await succeed(
+      'policy write helpdesk -',
+      withStdin('path "auth/userpass/users/+/password" { capabilities = ["update"] }'),
+    );
+    await succeed('write identity/group/name/support policies=helpdesk');
+    const step = 'can reset the password of auth/userpass/users/mia: auth/userpass/users/mia/password\n';
+    expect(await succeed('access secret/orders/stripe')).toContain(`${step}  then log in as entity mia\n`);
+    expect(await succeed('access support')).toContain(step);
+    for (const path of ['identity/group/name/support', 'sys/policies/acl/helpdesk']) await node.call('DELETE', path);
+  });
+
   test('lists the rules of the default policy only in its own report', async () => {
     const out = await succeed('access mia');
     expect(out).toContain('Can do (1)');

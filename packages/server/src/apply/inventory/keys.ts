@@ -4,6 +4,7 @@ import type { StoredUse } from './facts.generated.ts';
 
 export const coverageKey = 'coverage';
 export const usePrefix = 'use/';
+export const callerIndexRoot = 'by-caller/';
 export const tenantGapsPrefix = 'gaps/';
 /** The tenant ID for the total of all namespaces except root. It cannot collide, because a namespace's ID has no dot. */
 export const allTenants = '.';
@@ -15,7 +16,7 @@ export const callerKey = (callerId: string): string => `caller/${callerId}`;
 /** Prefix of the index of a namespace's callers. The rest of a key is the caller's ID. */
 export const namespaceIndexPrefix = (namespace: string): string => `by-namespace/${namespace}/`;
 /** Prefix of the index of a caller's uses. The rest of a key is the use's key. */
-export const callerIndexPrefix = (callerId: string): string => `by-caller/${callerId}/`;
+export const callerIndexPrefix = (callerId: string): string => `${callerIndexRoot}${callerId}/`;
 
 export const namespaceUsesPrefix = (namespace: string): string => `${usePrefix}${namespace}/`;
 export const mountUsesPrefix = (namespace: string, mount: string): string =>

@@ -14,8 +14,9 @@ import {
 } from '../../../request/access-edges.ts';
 import type { ResolvedMount } from '../../../request/resolution.ts';
 import { listMountedEngines } from '../../../request/resolve-mount.ts';
+import type { Scope } from '../../../request/scope.ts';
 import { getScanState } from '../credentials.ts';
-import { type Grant, readRoleIndex } from '../grants.ts';
+import { type Grant, readRoleIndex, type RoleIndex } from '../grants.ts';
 import { iterateTrustEdges, readMounts } from './trust-edges.ts';
 
 /** Leads from a user or AppRole to the entity that all of its logins have. */
@@ -71,7 +72,7 @@ function listRoleRequests({ engine, view }: ResolvedMount, role: Grant): readonl
 /** Yields the requests with which a client may choose the name of one of an entity's aliases. */
 async function* iterateEntityEdges(context: EdgeContext, to: AccessNode): AsyncGenerator<AccessEdge> {
   const state = getScanState(context.runtime, to.scope.mounts.identity);
-  const { byMount } = await context.readOnce(readRoleIndex, to.scope);
+  const byMount = await context.readOnce(readAliasChoosers, to.scope);
   const condition = "it logs in with the name of the entity's alias";
   for (const alias of readEntity(state, to.name)?.aliasIds.flatMap((id) => readAlias(state, id) ?? []) ?? []) {
     const mount = (await context.readOnce(readMounts, to.scope)).get(alias.mountAccessor);
@@ -89,6 +90,15 @@ async function* iterateEntityEdges(context: EdgeContext, to: AccessNode): AsyncG
     for (const request of mount.engine.inventory?.edges?.trustSettings ?? [])
       yield buildRequestEdge(request, to, mount.view.path);
   }
+}
+
+/** Returns the roles whose clients choose their alias, by mount ID. */
+async function readAliasChoosers({ readOnce }: EdgeContext, scope: Scope): Promise<RoleIndex['byMount']> {
+  const { all } = await readOnce(readRoleIndex, scope);
+  return Map.groupBy(
+    all.filter(({ data }) => data['alias_from_metadata'] || data['allowed_entity_aliases']),
+    ({ mount }) => mount.id,
+  );
 }
 
 function listGroupEdges({ runtime }: EdgeContext, to: AccessNode): readonly AccessEdge[] {

@@ -39,7 +39,7 @@ export async function findObtainable(
   const found = new Map<ChainTarget, Steps>();
   const isComplete = await searchWithinLimits(context, async (count) => {
     if (starts.some(({ subject }) => subject.policies.includes(rootPolicyName))) return;
-    const index = await indexEdges(context, scope);
+    const index = await indexEdges(context, scope, count);
     const queue = starts.map((actor): readonly [Actor, Steps] => [actor, []]);
     // The loop also visits the entries that it adds.
     for (const [actor, before] of queue)
@@ -95,17 +95,22 @@ async function listActors(
   return choices.map((policies) => ({ subject: { scope, entityId, policies }, role, group }));
 }
 
-async function indexEdges(context: ReportContext, home: Scope): Promise<ReadonlyMap<NamespaceId, EdgesByPolicy>> {
+async function indexEdges(
+  context: ReportContext,
+  home: Scope,
+  count: () => Promise<void>,
+): Promise<ReadonlyMap<NamespaceId, EdgesByPolicy>> {
   const index = new Map<NamespaceId, EdgesByPolicy>();
   let size = 0;
   for await (const node of iterateNodes(context, home)) {
+    await count();
     const target = await readTarget(context, node);
     if (target === undefined) continue;
     for (const edge of target.edges) {
       const entry = { edge, target };
       const byPolicy: EdgesByPolicy = index.get(edge.from.scope.id) ?? new Map();
       index.set(edge.from.scope.id, byPolicy);
-      for (const key of await listAllowingPolicies(context, edge)) {
+      for (const [key] of await listAllowingPolicies(context, edge)) {
         if (++size > indexedRulesMax)
           throw new LockstepError('too-large', 'the policies allow too many requests to index');
         if (byPolicy.get(key)?.push(entry) === undefined) byPolicy.set(key, [entry]);

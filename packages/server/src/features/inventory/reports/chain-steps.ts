@@ -12,7 +12,7 @@ import type { Grant } from '../grants.ts';
 import { readMounts } from '../graph/trust-edges.ts';
 import { isEntityContained } from '../holder.ts';
 import type { ReportContext } from './context.ts';
-import { chainChecksMax } from './limits.ts';
+import { chainChecksMax, chainSearchMsMax } from './limits.ts';
 import { referToEntity, referToGroup, referToRole } from './references.ts';
 import { findAllowedRequest, type RequestEdge } from './request-rules.ts';
 import { type Access, readRoles } from './subjects.ts';
@@ -145,9 +145,11 @@ export async function searchWithinLimits(
   search: (count: () => Promise<void>) => Promise<void>,
 ): Promise<boolean> {
   let checks = 0;
+  const deadline = performance.now() + chainSearchMsMax;
   try {
     await search(() => {
       if (++checks > chainChecksMax) throw new LockstepError('too-large', `the search exceeds ${chainChecksMax} steps`);
+      if (performance.now() > deadline) throw new LockstepError('too-large', 'the search took too long');
       return pace();
     });
   } catch (error) {

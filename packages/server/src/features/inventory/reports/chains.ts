@@ -17,9 +17,9 @@ import {
   takeStep,
 } from './chain-steps.ts';
 import { listLineage, type ReportContext } from './context.ts';
-import { type Candidate, readCandidates, resolveHolder } from './holders.ts';
+import { type Candidate, resolveHolder } from './holders.ts';
 import { PageCollector } from './pages.ts';
-import { findAllowedRequest, listAllowingPolicies, type RequestEdge } from './request-rules.ts';
+import { findAllowedRequest, listSenders, type RequestEdge } from './request-rules.ts';
 import { type Access, listRolePolicies, resolveAccess } from './subjects.ts';
 
 /** A principal that has capabilities on the path, by its own policies or after `steps`. */
@@ -184,7 +184,7 @@ class ChainSearch {
 
   async #expand(goal: Goal): Promise<void> {
     const context = this.#context;
-    await context.pace();
+    await this.#count();
     const target = await readTarget(context, goal.node);
     if (target === undefined) return;
     if (goal.node.kind === 'entity') await this.#addRoles(goal, target);
@@ -194,9 +194,8 @@ class ChainSearch {
       const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action}`;
       if (isConditional && this.#searched.has(key)) continue;
       if (isConditional && !edge.request.fields) this.#searched.add(key);
-      const { byPolicy } = await readCandidates(context, edge.from.scope);
-      for (const policy of await listAllowingPolicies(context, edge))
-        for (const candidate of byPolicy.get(policy) ?? [])
+      for (const senders of await listSenders(context, edge))
+        for (const candidate of senders)
           if (!(isConditional ? this.#reached.has(candidate) : this.#reached.get(candidate)))
             await this.#check(candidate, edge, { goal, target });
     }

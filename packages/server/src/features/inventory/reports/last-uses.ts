@@ -5,11 +5,12 @@ import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
 import { listRelatives, type ReportContext } from './context.ts';
 import { findConsumedObject, listConsumedObjects } from './engine-objects.ts';
 import { listDecidingRules } from './evaluate-use.ts';
-import { cacheAccess, type Caller, isInPeriod, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';
+import { cacheAccess, type Caller, isInPeriod, iterateCallers, type Use } from './recorded-uses.ts';
 import { type Access, getPolicyKey, iterateRecords, iterateTokens, listVariants } from './subjects.ts';
 import { iterateDependents } from './dependents.ts';
 import { resolveCandidateAccess } from './holders.ts';
 import { listFittingTemplates } from './who-can.ts';
+import { createUseKeyLister, readUse } from '../uses/read-uses.ts';
 
 /** The last recorded use of each object. A key is the object's namespace followed by its API path. */
 export interface LastUses {
@@ -27,8 +28,9 @@ export interface LastUses {
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
   const { call } = context;
   const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set(), needed: new Set() };
+  const [listKeys, marked] = [createUseKeyLister(context.runtime), new Set<string>()];
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
-    await addCaller(context, found, caller);
+    await addCaller(context, found, caller, { keys: await listKeys(caller), marked });
   for (const scope of scopes) {
     await addDependencies(context, found, scope);
     for await (const { role, entityId, policies } of iterateTokens(context, scope)) {
@@ -70,32 +72,55 @@ function markUsed({ certain }: LastUses, key: string, atMs: number): void {
   if (atMs > (certain.get(key) ?? 0)) certain.set(key, atMs);
 }
 
-async function addCaller(context: ReportContext, found: LastUses, caller: Caller): Promise<void> {
-  const uses = await listCallerUses({ ...context, startMs: 0 }, caller);
-  const lastMs = uses.reduce((latest, use) => Math.max(latest, use.lastMs), 0);
-  markUsed(found, getEntityKey(caller.scope, caller.entityId), lastMs);
-  if (caller.role !== undefined) markUsed(found, caller.scope.path + caller.role.path, lastMs);
-  for (const { namespace, entityId, isHandedOver } of caller.linkedEntities) {
-    const home = findScope(context.runtime, NamespaceId(namespace));
-    if (home !== undefined && !isHandedOver) markUsed(found, getEntityKey(home, entityId), lastMs);
-  }
+/**
+ * Decrypting a use takes most of a report's time, so this skips each one that can mark nothing new.
+ *
+ * @param marked - The keys, without the caller, of the uses whose objects are known to be used in the period.
+ */
+async function addCaller(
+  context: ReportContext,
+  found: LastUses,
+  caller: Caller,
+  { keys, marked }: { readonly keys: readonly string[]; readonly marked: Set<string> },
+): Promise<void> {
   const variants = listVariants(caller).map((subject) => cacheAccess(context.current, subject));
   // The namespaces in which each of the caller's policies already has a use in the period.
   const settled = new Set<string>();
-  const runsPlan = uses.some(isPartOfPlan);
-  for (const use of uses.filter(({ scope }) => isWithin(scope, context.scope.id))) {
+  let [lastMs, runsPlan] = [0, false];
+  // The uses without a mount come first, because they identify a plan.
+  for (const key of keys.toSorted((a, b) => Number(b.includes('//')) - Number(a.includes('//')))) {
+    const shared = key.slice(0, -caller.id.length);
+    if (marked.has(shared) && settled.has(key.split('/')[1] ?? '') && isInPeriod(context, lastMs)) continue;
     await context.pace();
-    const mark = (key: string, isCertain: boolean): void => {
-      if (isCertain) markUsed(found, key, use.lastMs);
-      else if (isInPeriod(context, use.lastMs)) found.possible.add(key);
+    const stored = readUse(context.runtime, key);
+    if (stored === undefined) continue;
+    const use = { ...stored, caller };
+    lastMs = Math.max(lastMs, use.lastMs);
+    runsPlan ||= isPartOfPlan(use);
+    if (!isWithin(use.scope, context.scope.id)) continue;
+    const mark = (object: string, isCertain: boolean): void => {
+      if (isCertain) markUsed(found, object, use.lastMs);
+      else if (isInPeriod(context, use.lastMs)) found.possible.add(object);
     };
     for (const object of listUsedObjects(context, use))
       mark(use.scope.path + object, !object.endsWith('/') && !(runsPlan && use.revision !== undefined));
+    if (!runsPlan && use.mount !== undefined && use.capability !== 'login' && isInPeriod(context, use.lastMs))
+      marked.add(shared);
     if (settled.has(use.scope.id)) continue;
     const open = variants.filter((resolve) => addHeldPolicies(context, found, resolve(use)));
     if (open.length === 0) settled.add(use.scope.id);
     for (const { scope, policy } of open.flatMap((resolve) => listDecidingRules(context, resolve(use), use)))
       mark(getPolicyKey(scope, policy), !use.isMerged);
+  }
+  markCaller(context, found, caller, lastMs);
+}
+
+function markCaller({ runtime }: ReportContext, found: LastUses, caller: Caller, lastMs: number): void {
+  markUsed(found, getEntityKey(caller.scope, caller.entityId), lastMs);
+  if (caller.role !== undefined) markUsed(found, caller.scope.path + caller.role.path, lastMs);
+  for (const { namespace, entityId, isHandedOver } of caller.linkedEntities) {
+    const home = findScope(runtime, NamespaceId(namespace));
+    if (home !== undefined && !isHandedOver) markUsed(found, getEntityKey(home, entityId), lastMs);
   }
 }
 

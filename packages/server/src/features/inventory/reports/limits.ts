@@ -28,7 +28,9 @@ export const unusedPeriodMsDefault: number = 90 * 86_400_000;
 /** Age below which an object is too new to be reported as unused, unless the client chose the period. It covers monthly jobs. */
 export const newObjectAgeMsMax: number = 31 * 86_400_000;
 /** Maximum number of steps that the search for chains checks. A report states that further chains are unknown. */
-export const chainChecksMax = 100_000;
+export const chainChecksMax = 200_000;
+/** Maximum duration of that search, so that the rest of the report can meet the request's deadline. */
+export const chainSearchMsMax = 15_000;
 /** Maximum number of entries in an index of rules or requests. */
 export const indexedRulesMax = 1_000_000;
 /** Maximum number of namespaces in which a principal's chains are searched. */

@@ -49,7 +49,15 @@ export function referToEntity(context: ReportContext, scope: Scope, id: string):
   const name = entity?.name ?? id;
   const reference = context.visibility.reveal(scope, { kind: 'entity', name, path: `identity/entity/id/${id}` });
   if (reference === null || !isGeneratedEntityName(name)) return reference;
-  return { ...reference, login_name: listLogins(context, scope, entity)[0]?.name ?? name };
+  let loginName: string | undefined;
+  return {
+    ...reference,
+    // Most references are only counted, so the alias is read on demand.
+    get login_name() {
+      loginName ??= listLogins(context, scope, entity)[0]?.name ?? name;
+      return loginName;
+    },
+  };
 }
 
 /** Lists an entity's aliases on enabled mounts. An AppRole's alias is its role ID, a credential, so `name` is the role's name. */

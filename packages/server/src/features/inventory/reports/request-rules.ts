@@ -16,6 +16,9 @@ import { getLayerPrefix, listEffectiveRules, listRulesBelow } from './evaluate-u
 import { listFolders } from './engine-objects.ts';
 import { indexedRulesMax } from './limits.ts';
 import { type Access, getPolicyKey, iteratePolicyNames } from './subjects.ts';
+import { expandTemplateRule } from '@lockstep/policy/acl';
+import { toTemplateIdentity } from '../../../request/caller-acl.ts';
+import { type Candidate, readCandidates, resolveCandidateAccess } from './holders.ts';
 
 export type RequestEdge = AccessEdge & { readonly request: EdgeRequest };
 
@@ -121,30 +124,88 @@ function mayAllow({ capabilities }: IndexedRule['rule'], { isRead }: Pick<EdgeRe
   return isRead ? capabilities.has('read') : capabilities.has('update') || capabilities.has('create');
 }
 
-/** Lists the policies that may allow the request of an edge, by {@link getPolicyKey}. */
+/** Lists the policies that may allow the request of an edge, by {@link getPolicyKey}. The value is false if only a template may. */
 export async function listAllowingPolicies(
   context: ReportContext,
   { from, request }: RequestEdge,
-): Promise<ReadonlySet<string>> {
-  const found = new Set<string>();
+): Promise<ReadonlyMap<string, boolean>> {
+  const found = new Map<string, boolean>();
   for (const home of listLineage(context, from.scope)) {
     const wanted = parsePathPattern(from.scope.path.slice(home.path.length) + from.name);
     const { byFolder, byAncestor } = await context.graph.readOnce(readRuleIndex, home);
     const folders = listLiteralFolders(wanted);
     const below = Number.isFinite(wanted.firstWildcardAt) ? byAncestor.get(folders.at(-1) ?? '') : undefined;
-    found.add(getPolicyKey(home, rootPolicyName));
+    found.set(getPolicyKey(home, rootPolicyName), true);
     for (const rules of [below, ...folders.map((folder) => byFolder.get(folder))])
-      for (const { key, rule, pattern } of rules ?? []) {
-        if (found.has(key) || !mayAllow(rule, request)) continue;
+      for (const { key, rule, pattern, isPlain } of rules ?? []) {
+        if (found.get(key) === true || !mayAllow(rule, request)) continue;
         await context.pace();
-        if (canPatternsOverlap(pattern, wanted)) found.add(key);
+        if (canPatternsOverlap(pattern, wanted)) found.set(key, isPlain);
       }
   }
   return found;
 }
 
+/** Lists the candidates whose policies may allow the request of an edge, in groups. */
+export async function listSenders(
+  context: ReportContext,
+  edge: RequestEdge,
+): Promise<readonly (readonly Candidate[])[]> {
+  const { scope, name } = edge.from;
+  const { byPolicy } = await readCandidates(context, scope);
+  const wanted = parsePathPattern(scope.path + name);
+  const groups: (readonly Candidate[])[] = [];
+  for (const [policy, isPlain] of await listAllowingPolicies(context, edge)) {
+    const holders = byPolicy.get(policy) ?? [];
+    const index =
+      isPlain || Number.isFinite(wanted.firstWildcardAt)
+        ? undefined
+        : await indexTemplates(context, scope, policy, holders);
+    groups.push(
+      ...(index === undefined ? [holders] : listLiteralFolders(wanted).map((folder) => index.get(folder) ?? [])),
+    );
+  }
+  return groups;
+}
+
+const templateIndexes = new WeakMap<readonly Candidate[], ReadonlyMap<string, readonly Candidate[]>>();
+
+/** Indexes a policy's holders by the folders of its expanded templates. Otherwise each user would be checked for each user's password. */
+async function indexTemplates(
+  context: ReportContext,
+  scope: Scope,
+  key: string,
+  holders: readonly Candidate[],
+): Promise<ReadonlyMap<string, readonly Candidate[]>> {
+  const cached = templateIndexes.get(holders);
+  if (cached !== undefined) return cached;
+  const index = new Map<string, Candidate[]>();
+  let size = 0;
+  for (const holder of holders) {
+    await context.pace();
+    const layer = resolveCandidateAccess(context, holder, scope)?.grants.find((one) =>
+      key.startsWith(getPolicyKey(one.scope, '')),
+    );
+    if (layer?.identity === undefined) continue;
+    const policy = readPolicy(
+      context.runtime.state(layer.scope.mounts.policy),
+      key.slice(getPolicyKey(layer.scope, '').length),
+    );
+    const identity = toTemplateIdentity(layer.identity);
+    for (const { pattern } of policy?.templates.flatMap((template) => expandTemplateRule(template, identity)) ?? []) {
+      if (++size > indexedRulesMax)
+        throw new LockstepError('too-large', 'the policies have too many templates to index');
+      const folder = layer.scope.path.toLowerCase() + listLiteralFolders(pattern).at(-1);
+      if (index.get(folder)?.push(holder) === undefined) index.set(folder, [holder]);
+    }
+  }
+  templateIndexes.set(holders, index);
+  return index;
+}
+
 interface IndexedRule {
   readonly key: string;
+  readonly isPlain: boolean;
   readonly rule: Pick<Permissions, 'capabilities'>;
   readonly pattern: PathPattern;
 }
@@ -169,6 +230,7 @@ async function readRuleIndex(
       await context.pace();
       const entry = {
         key: getPolicyKey(scope, name),
+        isPlain: !('template' in rule),
         rule: { capabilities: rule.capabilities },
         pattern: rule.pattern,
       };

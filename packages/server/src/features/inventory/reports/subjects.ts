@@ -3,12 +3,18 @@ import type { Entity, Group } from '@lockstep/auth/identity/facts.generated';
 import { entityPrefix, groupPrefix } from '@lockstep/auth/identity/keys';
 import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
 import { readEntity, readGroup, resolveDescendantGroups } from '@lockstep/auth/identity/read-identity';
-import { accessorPrefix } from '@lockstep/auth/token/keys';
-import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import { accessorPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
+import {
+  getTokenNamespace,
+  keepIfAlive,
+  readTokenRecord,
+  readTokenRecordByAccessor,
+  type Token,
+} from '@lockstep/auth/token/lookup';
 import { getTokenRole } from '@lockstep/auth/token/token-metadata';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { encodeNamespaceId, type MountId } from '@lockstep/contract/ids';
+import { encodeNamespaceId, type MountId, rootNamespace } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { policyPrefix } from '@lockstep/policy/keys';
@@ -24,6 +30,7 @@ import type { Scope } from '../../../request/scope.ts';
 import { type Grant, readRoleIndex, type RoleIndex } from '../grants.ts';
 import { listLineage, type ReportContext } from './context.ts';
 import type { EdgeContext } from '../../../request/access-edges.ts';
+import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 
 type Scanner = Pick<EdgeContext, 'runtime' | 'pace'>;
 
@@ -168,9 +175,12 @@ export type TokenSubject = Subject & Login & Pick<Token, 'accessor' | 'displayNa
 export async function* iterateTokens(context: ReportContext, scope: Scope): AsyncGenerator<TokenSubject> {
   const roles = await readRoles(context, scope);
   const state = context.runtime.state(clusterMounts.token);
-  yield* iterateRecords(context, clusterMounts.token, accessorPrefix(scope.id), (accessor) => {
-    const token = findTokenByAccessor(state, scope.id, accessor, context.call.now);
-    return token && toTokenSubject(roles, scope, token);
+  // Without other namespaces, the index of accessors would only double the reads.
+  const isAlone = context.runtime.state(clusterMounts.namespace).get(childNameCountKey(rootNamespace)) === undefined;
+  yield* iterateRecords(context, clusterMounts.token, isAlone ? tokenPrefix : accessorPrefix(scope.id), (name) => {
+    const stored = isAlone ? readTokenRecord(state, name) : readTokenRecordByAccessor(state, scope.id, name);
+    const token = keepIfAlive(state, stored, context.call.now);
+    return token && getTokenNamespace(token) === scope.id ? toTokenSubject(roles, scope, token) : undefined;
   });
 }
 

@@ -12,6 +12,7 @@ import { correctEnd } from '../../../apply/inventory/coverage.ts';
 import type { StoredUse, UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import {
   callerIndexPrefix,
+  callerIndexRoot,
   mountUsesPrefix,
   namespaceIndexPrefix,
   namespaceUsesPrefix,
@@ -96,6 +97,26 @@ export async function* iterateUsesBelow(runtime: Runtime, scope: Scope, prefix: 
 export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<Use> {
   const prefix = callerIndexPrefix(id);
   return iterateUses(runtime, prefix, prefix.length);
+}
+
+/** Number of index keys that one range read fetches for consecutive callers. */
+const readAheadKeys = 250;
+
+/** Returns a function that lists the keys of a caller's uses. Callers in the order of their IDs share range reads. */
+export function createUseKeyLister(runtime: Runtime): (caller: Pick<UseCaller, 'id'>) => Promise<readonly string[]> {
+  let page: readonly string[] = [];
+  return async ({ id }) => {
+    const prefix = callerIndexPrefix(id);
+    const found = (page[0] ?? prefix) < prefix ? page.filter((key) => key.startsWith(prefix)) : [];
+    let isComplete = found.length > 0 && found.at(-1) !== page.at(-1);
+    while (!isComplete) {
+      const from = `${found.at(-1) ?? prefix}\0`;
+      page = await getUsesState(runtime).keys({ prefix: callerIndexRoot, from, limit: readAheadKeys });
+      found.push(...page.filter((key) => key.startsWith(prefix)));
+      isComplete = page.length < readAheadKeys || found.at(-1) !== page.at(-1);
+    }
+    return found.map((key) => key.slice(prefix.length));
+  };
 }
 
 /** Yields a caller's uses of deleted mounts and namespaces. The sweeper merges them into one without a path. */
