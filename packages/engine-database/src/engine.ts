@@ -19,7 +19,7 @@ import { issueCredential } from './credentials/issue-credential.ts';
 import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
 import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
 import { testDatabaseRole } from './credentials/try-role.ts';
-import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
+import { type DatabaseFact, databaseFacts, leasedUserCodec, type StaticRole } from './facts.generated.ts';
 import {
   getConnectionNameFromJobKey,
   connectionStoragePrefix,
@@ -87,12 +87,16 @@ export const database: Engine = defineEngine<DatabaseFact>({
     findRevision: (state, name) => {
       // A read can return the pending password.
       const role = findStaticRole(state, name);
-      return (role?.next ?? role?.current)?.rotation.toString();
+      const credential = role?.next ?? role?.current;
+      return role && credential && `${credential.rotation} ${identifyAccounts(role)}`;
     },
     isReplaced: (state, name, revision) => {
       const role = findStaticRole(state, name);
+      const [rotation] = revision.split(' ', 1);
+      // A deleted role's password stays valid, and a new role of that name may have other accounts.
+      if (role === undefined || revision !== `${rotation} ${identifyAccounts(role)}`) return false;
       // Rotations alternate between a role's two accounts.
-      return (role?.current?.rotation ?? 0) >= Number(revision) + (role?.secondUsername === '' ? 1 : 2);
+      return (role.current?.rotation ?? 0) >= Number(rotation) + (role.secondUsername === '' ? 1 : 2);
     },
   },
   standby: {
@@ -118,3 +122,7 @@ export const database: Engine = defineEngine<DatabaseFact>({
   externalSystem: findConnectionName,
   timers: [{ prefix: orphanedAccountScanJobPrefix, class: 'exempt' }, rootRotationTimer, staticRotationTimer],
 });
+
+function identifyAccounts({ connection, username, secondUsername }: StaticRole): string {
+  return JSON.stringify([connection, username, secondUsername]);
+}
