@@ -7,6 +7,8 @@ import { loop, sleep } from './platform/virtual-time.ts';
 /** Replaces the PostgreSQL driver with a table of accounts. The administrator is `admin`. */
 export class SimulatedDatabase {
   readonly passwords = new Map<string, string>();
+  /** The accounts whose deletion fails. */
+  readonly undroppable = new Set<string>();
   /** Until this `performance.now()`, calls may fail before or after their effect. */
   unreliableUntilMs = 0;
   readonly #secrets: Set<string>;
@@ -35,7 +37,11 @@ export class SimulatedDatabase {
       changeUser: setPassword,
       verify: () => administer(() => undefined),
       extendUser: () => administer(() => undefined),
-      dropUser: ({ username }) => administer(() => void passwords.delete(username)),
+      dropUser: ({ username }) =>
+        administer(() => {
+          if (this.undroppable.has(username)) throw new LockstepError('unavailable', 'objects depend on the account');
+          passwords.delete(username);
+        }),
       listUsers: () => administer(() => [...passwords.keys()]),
       canLogIn: (account) => this.#call(() => passwords.get(account.username) === account.password.revealText()),
       close: async () => undefined,
