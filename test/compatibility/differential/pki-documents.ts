@@ -45,7 +45,10 @@ function describeCertificate(reader: DerReader): readonly string[] {
   const key = reader.enter(0x30);
   const keyType = hex(key.next(0x30).content);
   const keyHash = hash('sha1', key.bitString());
-  const extensions = describeExtensions(reader.enter(0xa3).enter(0x30));
+  // Only Lockstep writes the requester's links, as a dnQualifier in subjectDirectoryAttributes.
+  const extensions = describeExtensions(reader.enter(0xa3).enter(0x30)).filter(
+    (line) => !/^extension 2\.5\.29\.9 optional \w{8,16}060355042e/.test(line),
+  );
   return [
     `issuer ${issuer}`,
     `subject ${subject}`,

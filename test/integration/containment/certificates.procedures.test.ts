@@ -167,6 +167,16 @@ test('lists imported certificates for those who may use their mount', async () =
   await root.ask('sys/mounts/imported', 'DELETE');
 });
 
+test('lists a contained certificate that a tenant imported, because other namespaces cannot find its link', async () => {
+  await root.ask('sys/namespaces/migrated', {});
+  const [tenant, leaf] = [root.with({ namespace: 'migrated/' }), await sign(root, 'pki/sign/web')];
+  await tenant.ask('sys/mounts/old', { type: 'pki' });
+  await tenant.ask('old/import/certs', { certificates: [{ certificate: leaf }] });
+  const { valid_elsewhere } = await tenant.contain(new X509Certificate(leaf).serialNumber);
+  await tenant.ask('sys/mounts/old', 'DELETE');
+  expect(valid_elsewhere.items.map(({ kind }) => kind)).toContain('imported-certificate');
+});
+
 test('refuses a certificate that a restore has lost', async () => {
   const thief = await root.enroll('restored');
   const { bytes } = await root.send('sys/storage/raft/snapshot');

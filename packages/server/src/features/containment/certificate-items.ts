@@ -8,6 +8,7 @@ import type { EngineRunner } from '../../request/runtime-interfaces.ts';
 import { type Credential, createScanCall } from '../inventory/credentials.ts';
 import type { ItemDraft } from './items.ts';
 import { itemsPerContainmentMax, samplesPerCrlMax } from './limits.ts';
+import { rootNamespace } from '@lockstep/contract/ids';
 
 /** A revoked certificate. If a CRL lists it, the CRL also lists those that were revoked earlier. */
 interface Sample {
@@ -18,15 +19,18 @@ interface Sample {
 
 /** Collects an item for each CA of one containment, and one for each CRL that must list its certificates. */
 export class CertificateItems {
-  readonly #cas: ItemDraft[] = [];
+  readonly #single: ItemDraft[] = [];
   readonly #crls = new Map<string, Omit<ItemDraft, 'kind'> & { readonly samples: readonly Sample[] }>();
   #hasUnrevoked = false;
 
   add(credential: Credential): void {
-    if (credential.kind !== 'certificate' || this.#cas.length + this.#crls.size > itemsPerContainmentMax) return;
-    const { id, path, expiresMs, isCa, revocation } = credential.stored;
+    if (credential.kind !== 'certificate' || this.#single.length + this.#crls.size > itemsPerContainmentMax) return;
+    const { id, path, expiresMs, isCa, isImported, revocation } = credential.stored;
     const common = { scope: credential.scope, mount: credential.mount.view.id, isCertain: true };
-    if (isCa === true) this.#cas.push({ ...common, kind: 'ca-certificate', path, validUntilMs: expiresMs });
+    if (isCa === true) this.#single.push({ ...common, kind: 'ca-certificate', path, validUntilMs: expiresMs });
+    // A login finds the link of an imported certificate only in its own namespace and the ancestors.
+    if (isImported === true && credential.scope.id !== rootNamespace)
+      this.#single.push({ ...common, kind: 'imported-certificate', path, validUntilMs: expiresMs });
     this.#hasUnrevoked ||= revocation === undefined;
     if (revocation === undefined) return;
     const crl = { ...common, path: revocation.getCrlPath() };
@@ -43,7 +47,7 @@ export class CertificateItems {
       name: samples.map(({ id, expiresMs }) => `${id}@${expiresMs}`).join(),
       validUntilMs: samples.at(-1)?.expiresMs ?? 0,
     }));
-    return this.#hasUnrevoked ? this.#cas : [...this.#cas, ...crls];
+    return this.#hasUnrevoked ? this.#single : [...this.#single, ...crls];
   }
 }
 

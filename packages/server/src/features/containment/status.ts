@@ -51,7 +51,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   'imported-certificate': [
     'valid_elsewhere',
-    "Imported certificates record no requester, and can log in. Find the principal's in the source Vault's audit log, contain their serial numbers, and dismiss this item.",
+    "Imported certificates record no requester, and can log in. Find the principal's in the source Vault's audit log, and contain their serial numbers. Give the CRL to the auth methods of other namespaces that trust the CA, and dismiss this item.",
   ],
   lease: [
     'valid_elsewhere',
