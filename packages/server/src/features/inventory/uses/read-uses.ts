@@ -100,22 +100,24 @@ export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'i
 }
 
 /** Number of index keys that one range read fetches for consecutive callers. */
-const readAheadKeys = 250;
+const readAheadKeys = 128;
 
 /** Returns a function that lists the keys of a caller's uses. Callers in the order of their IDs share range reads. */
 export function createUseKeyLister(runtime: Runtime): (caller: Pick<UseCaller, 'id'>) => Promise<readonly string[]> {
   let page: readonly string[] = [];
+  let at = 0;
   return async ({ id }) => {
     const prefix = callerIndexPrefix(id);
-    const found = (page[0] ?? prefix) < prefix ? page.filter((key) => key.startsWith(prefix)) : [];
-    let isComplete = found.length > 0 && found.at(-1) !== page.at(-1);
-    while (!isComplete) {
-      const from = `${found.at(-1) ?? prefix}\0`;
+    const found: string[] = [];
+    let isLastPage = false;
+    if (page[at]?.startsWith(prefix) !== true) at = page.length;
+    for (;;) {
+      for (let key = page[at]; key?.startsWith(prefix); key = page[++at]) found.push(key.slice(prefix.length));
+      if (at < page.length || isLastPage) return found;
+      const from = `${prefix}${found.at(-1) ?? ''}\0`;
       page = await getUsesState(runtime).keys({ prefix: callerIndexRoot, from, limit: readAheadKeys });
-      found.push(...page.filter((key) => key.startsWith(prefix)));
-      isComplete = page.length < readAheadKeys || found.at(-1) !== page.at(-1);
+      [at, isLastPage] = [0, page.length < readAheadKeys];
     }
-    return found.map((key) => key.slice(prefix.length));
   };
 }
 
