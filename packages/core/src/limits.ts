@@ -10,7 +10,7 @@ export const transactionBytesMax: number = 1.5 * MiB;
  */
 export const entryPlaintextBytesMax: number = 2 * MiB;
 
-/** Maximum size of a control entry that the leader proposes. That of a restore carries up to 3.7 MiB of blocks. */
+/** Maximum size of a control entry that the leader proposes. That of a restore carries up to 3.75 MiB of blocks. */
 export const controlEntryBytesMax: number = 3.875 * MiB;
 
 /** Maximum transactions per entry. Keeps apply under about 10 ms, so that heartbeats are not delayed. */

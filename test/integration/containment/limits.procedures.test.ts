@@ -9,7 +9,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { adminPolicy, Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant, createTeam, job, manageServices } from '../services/team.fixture.ts';
 
 test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
@@ -38,16 +39,25 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
     }
   };
   await write('sys/namespaces/limited');
+  await write('limited/sys/policies/acl/admin', { policy: adminPolicy });
+  const token = String(getAt(await write('limited/auth/token/create', { policies: ['admin'] }), 'auth.clientToken'));
+  const containAsTenant = (name: string) =>
+    node.send({
+      operation: 'write',
+      path: 'limited/sys/containment/contain',
+      data: { principal: `spiffe-id:spiffe://example.org/${name}` },
+      token,
+    });
   const snapshot = await save();
   await fill('peer', 9_999);
-  await contain('limited/', 'a');
-  await expect(contain('limited/', 'b')).rejects.toThrow('at most 20000 blocks');
+  await containAsTenant('a');
+  await expect(containAsTenant('b')).rejects.toThrow('at most 20000 blocks');
   // The node starts from the recording, which has blocks of its own.
   await fill('root', 9_999 - readContainmentCounter(getStore(node.runtime), 'blocks/root'));
-  await contain('', 'a');
+  await contain('limited/', 'a');
   await restore(snapshot);
   await expect(contain('', 'b')).rejects.toThrow('at most 20000 blocks');
-  await contain('', 'a');
+  await contain('limited/', 'a');
 });
 
 test('a team that creates and deletes services leaves room for other teams and for hosts', async () => {

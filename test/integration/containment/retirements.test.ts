@@ -252,6 +252,11 @@ test("a restore's log entry holds the most containments and retirements together
     await record([{ ...containmentCodec.initial, type: 'containmentStarted', key, principals: list(key, 250) }]);
   expect(await restore()).toEqual([]);
   expect(await (await save())()).toEqual([]);
+  await record([
+    { ...containmentCodec.initial, type: 'containmentStarted', key: 'root/f', principals: list('f', 250) },
+  ]);
+  expect(await restore()).toEqual([expect.stringContaining('no room for 1 old containments')]);
+  expect(readContainmentCounter(getStore(runtime), 'blocks/*')).toBe(1_500);
 });
 
 test('the SVID of a service that a restore has lost does not log in to its successor on other hosts', async () => {

@@ -16,6 +16,7 @@ const containment = {
   principals: [':e:stolen'],
   kind: 'entity',
   tenant: 'root',
+  operatorLevel: 1,
   blockedMs: 2,
   sparedUntilMs: 1,
 };
@@ -27,6 +28,7 @@ const facts: readonly TokenFact[] = [
     { ...containmentScanCodec.initial, type: 'containmentScanned', key, scannedMs: 3, isFinished: true },
   ]),
   { type: 'containmentReleased', key: 'root/released', logTimeMs: 4, releasedMs: 4, releasedBy: 'root' },
+  { type: 'containmentArchived', key: 'root/released', itemIds: ['item'] },
   { type: 'containmentPurged', key: 'root/purged', itemIds: ['item'] },
   { type: 'containmentPurged', key: 'root/purged', itemIds: [] },
 ];

@@ -130,7 +130,7 @@ describe.concurrent('a service that the principal placed', () => {
     await operator.contain('ann');
     const reply = await bob.write(path, { ...stolen, peers: ['shop-cart'] });
     await admin.write('auth/userpass/users/ann', { password: 'another' });
-    await admin.write('sys/containment/release', { principal: 'ann' });
+    await admin.as(node.rootToken).write('sys/containment/release', { principal: 'ann' });
     const { session: released } = await admin.logIn('ann');
     await released.write(path, stolen);
     await expect(logInAsThief(admin)).rejects.toThrow(denied);
@@ -195,7 +195,9 @@ describe.concurrent('a service that keeps running', () => {
     await canRead(service);
     const status = await operator.contain(ann.token);
     const principal = status.containment.id;
-    await expect(admin.write('sys/containment/dismiss', { principal, items: path })).rejects.toThrow('service confirm');
+    await expect(admin.as(node.rootToken).write('sys/containment/dismiss', { principal, items: path })).rejects.toThrow(
+      'service confirm',
+    );
     expect(status).toMatchObject({ is_resolved: false, suspended_services: [] });
     expect(await canRead(await logInAsJob(admin, name))).toBe(true);
     await confirm(bob);
@@ -242,18 +244,20 @@ describe.concurrent('a service that keeps running', () => {
     test.for(['status', 'release'])('loses its certificates, and has its reads listed, before a %s', async (next) => {
       const { admin, operator, serial, principal } = await containAuthor();
       await admin.write(changedPath, change);
-      await expect.poll(() => admin.status('POST', `sys/containment/${next}`, { principal })).toBe(200);
+      await expect
+        .poll(() => admin.as(node.rootToken).status('POST', `sys/containment/${next}`, { principal }))
+        .toBe(200);
       expect(listPaths((await operator.waitForScan(principal)).replace)).toContain(secret);
       expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
     });
 
     test('leaves the evidence of a released containment incomplete', async () => {
       const { admin, operator, principal } = await containAuthor();
-      await admin.write('sys/containment/release', { principal });
+      await admin.as(node.rootToken).write('sys/containment/release', { principal });
       expect((await operator.readStatus(principal)).evidence.is_complete).toBe(true);
       await admin.write(changedPath, change);
       expect((await operator.readStatus(principal)).evidence.problems).toEqual([expect.stringContaining(name)]);
-      await admin.write('sys/containment/dismiss', { principal, items: 'evidence' });
+      await admin.as(node.rootToken).write('sys/containment/dismiss', { principal, items: 'evidence' });
       await admin.send('DELETE', path);
       expect((await operator.readStatus(principal)).is_resolved).toBe(true);
     });
@@ -274,7 +278,7 @@ describe.concurrent('a service that keeps running', () => {
     await approve(admin, job);
     await ann.write(path, orders);
     const principal = (await operator.contain(ann.token)).containment.id;
-    await admin.write(`sys/containment/${action}`, { principal });
+    await admin.as(node.rootToken).write(`sys/containment/${action}`, { principal });
     await confirm(bob);
     // The leader checks the services before any scan.
     await operator.contain((await admin.createToken({})).token);
@@ -345,7 +349,7 @@ describe.concurrent('a service that keeps running', () => {
     await approve(admin, job);
     await ann.write(path, orders);
     const principal = (await operator.contain(ann.token)).containment.id;
-    await admin.write('sys/containment/release', { principal });
+    await admin.as(node.rootToken).write('sys/containment/release', { principal });
     await admin.send('DELETE', path);
     expect(await operator.readStatus(principal)).toMatchObject({ is_resolved: false, review: { total: 0 } });
   });
@@ -360,7 +364,7 @@ describe.concurrent('a service that keeps running', () => {
     await ann.write(path, stolen);
     await canRead(await logInAsThief(admin));
     const principal = (await operator.contain(ann.token)).containment.id;
-    await admin.write('sys/containment/release', { principal });
+    await admin.as(node.rootToken).write('sys/containment/release', { principal });
     await suspend(admin);
     await admin.send('DELETE', path);
     expect((await operator.readStatus(principal)).is_resolved).toBe(false);

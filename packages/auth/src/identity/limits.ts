@@ -16,6 +16,8 @@ export const effectiveGroupsPerEntityMax = 512;
 export const memberChangesPerRequestMax = 1_000;
 /** Maximum aliases per entity. */
 export const aliasesPerEntityMax = 64;
+/** Maximum entities that were merged into one. Its containment needs a block for each. */
+export const mergedIdsPerEntityMax = 128;
 /** Maximum results of one list request. Larger lists require pagination. */
 export const listResultsMax = 10_000;
 /** Maximum number of OIDC signing keys or roles. Token verification reads all keys. */

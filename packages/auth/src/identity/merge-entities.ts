@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { groupMembershipsStorageKey } from './keys.ts';
-import { aliasesPerEntityMax } from './limits.ts';
+import { aliasesPerEntityMax, mergedIdsPerEntityMax } from './limits.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { readMfaSecrets } from './mfa/records.ts';
 import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
@@ -58,6 +58,11 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   // Apply adds the groups and secrets to those of the target, which may be near a limit.
   for (const buildKey of [groupMembershipsStorageKey, mfaSecretsStorageKey]) call.state.version(buildKey(target.id));
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
+  if (mergedIds.length > mergedIdsPerEntityMax)
+    throw new LockstepError(
+      'invalid-input',
+      `at most ${mergedIdsPerEntityMax} entities can be merged into one; move their aliases instead`,
+    );
   const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
   return {
     facts: [

@@ -77,6 +77,7 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
     case 'containmentReleased':
     case 'containmentScanned':
     case 'containmentItemsStored':
+    case 'containmentArchived':
     case 'containmentPurged':
       return applyContainmentFact(state, fact, at);
     case 'principalRetired':

@@ -222,9 +222,9 @@ export interface Containment {
   /** Log time up to which handovers are spared, or 0. */
   readonly sparedUntilMs: number;
   readonly kind: string;
-  /** A restore's log entry omits this field and the following ones, except `tenant`. */
+  /** A restore's log entry omits this field and the following ones, except `tenant`, `operator_level` and `is_archived`. */
   readonly name: string;
-  /** ID of the top-level namespace whose limits apply. */
+  /** ID of the top-level namespace whose limits apply: that of the operator's token. */
   readonly tenant: string;
   /** The entity, or the holder of the contained credential. */
   readonly entityId: string;
@@ -243,6 +243,10 @@ export interface Containment {
   readonly release: ContainmentReleased | undefined;
   /** The name that the operator gave, unless it may be a credential. */
   readonly foundAs: string;
+  /** How many levels the namespace of the operator's token lies above that of the containment. */
+  readonly operatorLevel: number;
+  /** Whether the blocks no longer count toward the limits. */
+  readonly isArchived: boolean;
 }
 export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   key: wire.text(1),
@@ -263,6 +267,8 @@ export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   policies: wire.repeatedText(16),
   release: wire.embed(17, containmentReleasedCodec),
   foundAs: wire.text(18),
+  operatorLevel: wire.uint(19),
+  isArchived: wire.bool(20),
 });
 
 /** The result of the latest scan. Used both in the log and in the state. */
@@ -420,6 +426,16 @@ export const retirementsRestoredCodec: wire.MessageCodec<RetirementsRestored> = 
   id: wire.text(1),
 });
 
+/** Frees the room of a released containment, and deletes closed items. Its blocks stay. */
+export interface ContainmentArchived {
+  readonly key: string;
+  readonly itemIds: readonly string[];
+}
+export const containmentArchivedCodec: wire.MessageCodec<ContainmentArchived> = wire.message({
+  key: wire.text(1),
+  itemIds: wire.repeatedText(2),
+});
+
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
@@ -440,7 +456,8 @@ export type TokenFact =
   | ({ readonly type: 'retirementsScanned' } & RetirementsScanned)
   | ({ readonly type: 'retirementsExpired' } & RetirementsExpired)
   | ({ readonly type: 'tokenCounted' } & TokenCounted)
-  | ({ readonly type: 'retirementsRestored' } & RetirementsRestored);
+  | ({ readonly type: 'retirementsRestored' } & RetirementsRestored)
+  | ({ readonly type: 'containmentArchived' } & ContainmentArchived);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -462,6 +479,7 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   retirementsExpired: [18, retirementsExpiredCodec],
   tokenCounted: [19, tokenCountedCodec],
   retirementsRestored: [20, retirementsRestoredCodec],
+  containmentArchived: [21, containmentArchivedCodec],
 });
 
 export interface TokenRecord {

@@ -49,6 +49,7 @@ function start(state: WritableState, before: Containment | undefined, fact: Cont
     blockedMs: Math.max(known.blockedMs, fact.blockedMs),
     sparedUntilMs: Math.min(known.sparedUntilMs, fact.sparedUntilMs),
     release: undefined,
+    isArchived: false,
   });
   const scan = readScan(state, fact.key);
   const startedMs = isNewer ? at.timeMs : scan.startedMs;
@@ -71,6 +72,10 @@ function update(
     case 'containmentItemsStored':
       for (const item of fact.items) setItem(state, containment, item.id, item);
       return;
+    case 'containmentArchived':
+      if (containment.release === undefined) return;
+      for (const id of fact.itemIds) setItem(state, containment, id, undefined);
+      return state.put(containmentPrefix + fact.key, containmentCodec.encode({ ...containment, isArchived: true }));
     case 'containmentPurged':
       for (const id of fact.itemIds) setItem(state, containment, id, undefined);
       if (fact.itemIds.length > 0) return;
@@ -119,10 +124,13 @@ function count(state: WritableState, containment: Containment, sign: 1 | -1): vo
   const current = readContainmentState(state, containment);
   addToCounter(state, current, sign);
   for (const owner of [containment.tenant, '*'])
-    addToCounter(state, `blocks/${owner}`, sign * containment.principals.length);
+    addToCounter(state, `blocks/${owner}`, sign * countBlocks(containment));
   if (current === 'ending' && sign === 1) state.put(endingIndexPrefix + containment.key, emptyValue);
   else state.delete(endingIndexPrefix + containment.key);
 }
+
+/** Returns the number of a containment's blocks that count toward the limits. */
+export const countBlocks = ({ isArchived, principals }: Containment): number => (isArchived ? 0 : principals.length);
 
 export function addToCounter(state: WritableState, counter: ContainmentCounter, change: number): void {
   const value = readContainmentCounter(state, counter) + change;

@@ -10,7 +10,7 @@ import {
   type TokenFact,
 } from '../facts.generated.ts';
 import { retirementRetentionDays } from '../limits.ts';
-import { addToCounter, setBlocks } from './apply.ts';
+import { addToCounter, countBlocks, setBlocks } from './apply.ts';
 import { hasBlocksKey, readBlocks } from './blocks.ts';
 import { readContainment } from './records.ts';
 
@@ -131,6 +131,6 @@ function count(state: WritableState, { tenant, shares, containment }: PrincipalR
   for (const share of shares) addToCounter(state, `retirements/${tenant}/${share}`, sign);
   for (const owner of [tenant, '*']) {
     addToCounter(state, `retirements/${owner}`, sign);
-    if (containment !== undefined) addToCounter(state, `blocks/${owner}`, sign * containment.principals.length);
+    if (containment !== undefined) addToCounter(state, `blocks/${owner}`, sign * countBlocks(containment));
   }
 }

@@ -13,6 +13,7 @@ import { isItemOpen } from './items.ts';
 import { itemsCarriedMax, recordsPerBatchMax } from './limits.ts';
 import { readCarriedItemCount } from './carried-items.ts';
 import type { RetirementScanner } from './retirement-scanner.ts';
+import { selectCarried } from './room.ts';
 import { omitNames } from './retire.ts';
 import { evidenceItemId } from './status.ts';
 import {
@@ -37,6 +38,7 @@ export function carryContainments(runtime: CarryoverRuntime, scanner: Retirement
     await retirements.collect();
     const items = await saveItems(runtime);
     let containments: readonly Containment[] = [];
+    let carried = new Set<Containment>();
     const index = await restore(async () => {
       if (runtime.restoredIndex !== restoredIndex)
         throw new LockstepError('unavailable', 'another restore has just finished; nothing was restored, try again');
@@ -45,10 +47,19 @@ export function carryContainments(runtime: CarryoverRuntime, scanner: Retirement
         ...(await listContainments(runtime)),
         ...retirements.listed.flatMap((one) => one.containment ?? []),
       ];
-      return { containments: await encodeCarried(runtime, containments, retirements) };
+      carried = new Set(await selectCarried(containments));
+      return { containments: await encodeCarried(runtime, [...carried], retirements) };
     });
     const warning = describeUnknownBlocks(context);
     if (warning !== undefined) context.warn(warning);
+    const omitted = await filterYielding(
+      containments,
+      (one) => !carried.has(one) && (context.needsShares || isMissing(runtime, one)),
+    );
+    if (omitted.length > 0)
+      context.warn(
+        `the restore had no room for ${omitted.length} old containments; check the audit log, and repeat those that followed the snapshot`,
+      );
     if (context.needsShares) return index;
     try {
       await writeContainmentsBack(runtime, containments);

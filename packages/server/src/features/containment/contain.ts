@@ -22,9 +22,10 @@ import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findById, findByStoredName } from './find-containment.ts';
 import { findItems } from './item-finder.ts';
 import { listLoginItems } from './items.ts';
-import { containmentLimits } from './limits.ts';
+import { findCallerScope, findOperatorLevel } from './authority.ts';
+import { requireRoomForBlocks } from './room.ts';
 import { filterOpenItems, formatContainment, formatLists, listNotes } from './status.ts';
-import { countRoom, getStore } from './store.ts';
+import { getStore } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 import { UnlinkedCredentials } from './unlinked-credentials.ts';
 
@@ -45,11 +46,7 @@ export async function contain(runtime: Runtime, call: Call, options: ContainOpti
       'failed-precondition',
       "this containment would block the request's own token; use another token, or set force",
     );
-  if (principals.length - (earlier?.principals.length ?? 0) > countRoom(runtime, 'blocks', tenant))
-    throw new LockstepError(
-      'failed-precondition',
-      `a cluster has at most ${containmentLimits.blocks.cluster} blocks, and a tenant ${containmentLimits.blocks.tenant}; disable the entity and revoke its tokens instead`,
-    );
+  requireRoomForBlocks(runtime, call, tenant, principals.length - (earlier?.principals.length ?? 0));
   const summary = { ...formatContainment(runtime, call, containment), state: 'ending' };
   // List the logins now, because an operator may delete the entity before the scan.
   const items = earlier === undefined ? listLoginItems(runtime, getCallScope(call), containment) : [];
@@ -102,7 +99,7 @@ export async function previewContainment(
 
 interface Plan {
   readonly containment: Containment;
-  /** The unreleased containment of the same principal, which this one repeats. */
+  /** The unreleased containment of the same principal from the caller's namespace, which this one repeats. */
   readonly earlier: Containment | undefined;
   readonly warnings: readonly string[];
 }
@@ -113,13 +110,19 @@ async function planContainment(runtime: Runtime, call: Call, options: ContainOpt
   const [first = ''] = subject.principals;
   const blockedMs = getLogTimeMs(call);
   const sparedUntilMs = sinceSeconds === undefined ? 0 : Math.max(0, blockedMs - 1000 * sinceSeconds);
+  const operatorLevel = findOperatorLevel(runtime, call);
   // This read is tracked, so that concurrent requests conflict and create only one containment.
   const earlier = readBlocks(call.state, first)
     .flatMap(({ key, releasedMs }) => (releasedMs === 0 ? (readContainment(getStore(runtime), key) ?? []) : []))
-    .find(({ principals }) => principals[0] === first);
+    .find((one) => one.principals[0] === first && one.operatorLevel === operatorLevel);
   if (earlier === undefined) {
     const key = `${call.namespace.id}/${generateAlphanumeric(call.random, 10)}`;
-    const origin = { tenant: getTenantId(call.namespace), containedBy: describeOperator(call), containedMs: call.now };
+    const origin = {
+      tenant: getTenantId(findCallerScope(runtime, call)),
+      operatorLevel,
+      containedBy: describeOperator(call),
+      containedMs: call.now,
+    };
     return {
       containment: { ...subject, ...origin, key, blockedMs, sparedUntilMs, reason, release: undefined },
       earlier,

@@ -11,6 +11,8 @@ import { findContainmentScope, toFactRecord } from './store.ts';
 import { isNewRetirement } from '@lockstep/auth/token/containment/retirements';
 import { inventoryFeature } from '../inventory/feature.ts';
 import { registerContainmentGauge } from './gauge.ts';
+import { archiveIntervalMs } from './limits.ts';
+import { archiveContainments } from './room.ts';
 import { toRetirement } from './retire.ts';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
@@ -36,6 +38,7 @@ export const containmentFeature: Feature<{ readonly retirements: RetirementScann
     return [
       { name: 'the scan of containments', intervalMs, run: ({ signal }) => containments.run(signal) },
       { name: 'the scan of retirements', intervalMs, run: ({ signal }) => retirements.run(signal) },
+      { name: 'the archiving of containments', intervalMs: archiveIntervalMs, run: () => archiveContainments(runtime) },
     ];
   },
   gauges: ({ metrics, runtime, canReadState }) => registerContainmentGauge(metrics.registry, runtime, canReadState),

@@ -7,6 +7,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Runtime } from '../../request/runtime.ts';
 import { findPrincipals } from '../inventory/resolve-principal.ts';
+import { findOperatorLevel } from './authority.ts';
 import { listUnwrittenContainments } from './carryover.ts';
 import { formatContainment } from './status.ts';
 import { getStore, scanContainments } from './store.ts';
@@ -67,7 +68,11 @@ export async function findByStoredName(runtime: Runtime, call: Call, input: Secr
 }
 
 function selectLatest(runtime: Runtime, call: Call, matches: readonly Containment[]): Containment | undefined {
-  const active = matches.filter(({ release }) => release === undefined);
+  const unreleased = matches.filter(({ release }) => release === undefined);
+  // A tenant's containment must not hide an operator's.
+  const level = findOperatorLevel(runtime, call);
+  const own = unreleased.filter(({ operatorLevel }) => operatorLevel === level);
+  const active = own.length > 0 ? own : unreleased;
   if (new Set(active.map(({ principals }) => principals[0])).size <= 1)
     return (active.length > 0 ? active : matches).toSorted((a, b) => b.blockedMs - a.blockedMs)[0];
   const choices = active.map((one) => formatContainment(runtime, call, one)).map(({ id, name }) => `${id} (${name})`);

@@ -8,6 +8,12 @@ export const containmentLimits = {
   items: { cluster: 1_000_000, tenant: 50_000 },
   retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
+/** Room that only a root token can use, so that a thief with `sudo` in the root namespace cannot prevent a containment. */
+export const blocksReservedForRootTokens = 1_000;
+/** Interval between the leader's searches for containments to archive. */
+export const archiveIntervalMs = 600_000;
+/** Room for containments in a restore's log entry. A block takes at most 125 bytes. */
+export const carriedContainmentBytesMax: number = 2.5 * 1024 * 1024;
 /** The fraction that a tenant or team may use of the room that the others leave. None can therefore use all of it. */
 export const shareMax: number = 2 / 3;
 /** Room for about 20,000 retirements in a restore's log entry. With the containments, they must fit in `controlEntryBytesMax`. */

@@ -14,6 +14,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
+import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
@@ -36,6 +37,7 @@ export async function dismissItems(
   containment: Containment,
   { items: names, reason, flushMembers }: DismissOptions,
 ): Promise<Decision<TokenFact>> {
+  requireAuthority(runtime, call, containment);
   const { key } = containment;
   const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
@@ -123,6 +125,7 @@ export async function release(
   containment: Containment,
   flushMembers: FlushMembers,
 ): Promise<Decision<TokenFact>> {
+  requireAuthority(runtime, call, containment);
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };

@@ -83,8 +83,19 @@ export function toRetirement(containment: Containment): PrincipalRetired {
 }
 
 /** Returns the part of a containment that a restore's log entry may hold. That entry is not encrypted. */
-export function omitNames({ key, principals, blockedMs, sparedUntilMs, kind, tenant }: Containment): Containment {
-  return { ...containmentCodec.initial, key, principals, blockedMs, sparedUntilMs, kind, tenant };
+export function omitNames(containment: Containment): Containment {
+  const { key, principals, blockedMs, sparedUntilMs, kind, tenant, operatorLevel, isArchived } = containment;
+  return {
+    ...containmentCodec.initial,
+    key,
+    principals,
+    blockedMs,
+    sparedUntilMs,
+    kind,
+    tenant,
+    operatorLevel,
+    isArchived,
+  };
 }
 
 /** Returns the latest cluster time since the log time `sinceMs`. An SVID from before a rewind becomes valid at its date. */

@@ -17,6 +17,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { recordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
+import { getTenantId } from '../../request/scope.ts';
 import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
 import { countNames } from '../inventory/holdings.ts';
 import type { FlushMembers, MemberFlush } from '../inventory/uses/evidence.ts';
@@ -99,7 +100,7 @@ export class ContainmentScanner {
     let flush: MemberFlush | undefined;
     for (const target of targets) {
       const { tally, scan } = target;
-      for (const key of [scan.key, tally.containment.tenant]) this.#servedMs.set(key, performance.now());
+      for (const key of [scan.key, getTenantId(tally.scope)]) this.#servedMs.set(key, performance.now());
       const name = `the containment ${tally.scope.path}${parseContainmentKey(scan.key).id}`;
       let problems: readonly string[] = scan.problems.filter((problem) => !isScanProblem(problem));
       // The last scan lists again, for the requests that were in flight during the first.
@@ -154,10 +155,13 @@ export class ContainmentScanner {
    */
   #order(targets: readonly Target[]): readonly Target[] {
     const getServedMs = ({ scan }: Target): number => this.#servedMs.get(scan.key) ?? 0;
-    const keys = targets.flatMap(({ scan, tally }) => [scan.key, tally.containment.tenant]);
+    const keys = targets.flatMap(({ scan, tally }) => [scan.key, getTenantId(tally.scope)]);
     this.#servedMs = new Map(keys.map((key) => [key, this.#servedMs.get(key) ?? 0]));
-    const waiting = targets.toSorted((a, b) => getServedMs(a) - getServedMs(b) || a.scan.scannedMs - b.scan.scannedMs);
-    const byTenant = Map.groupBy(waiting, ({ tally }) => tally.containment.tenant);
+    const getLevel = ({ tally }: Target): number => tally.containment.operatorLevel;
+    const waiting = targets.toSorted(
+      (a, b) => getServedMs(a) - getServedMs(b) || getLevel(b) - getLevel(a) || a.scan.scannedMs - b.scan.scannedMs,
+    );
+    const byTenant = Map.groupBy(waiting, ({ tally }) => getTenantId(tally.scope));
     const turns = [...byTenant].flatMap(([tenant, own]) =>
       own.map((target, at) => {
         const isFirst = tenant === rootNamespace && !target.scan.problems.some(isScanProblem);

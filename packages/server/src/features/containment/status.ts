@@ -157,7 +157,7 @@ export async function checkScan(
 ): Promise<ContainmentScan> {
   const lost = readCarriedItemCount(runtime, stored.key) - countItems(runtime, stored.key);
   const loss = `A restore has lost items of the lists (${lost}). Find the principal's requests in the audit log.`;
-  const scan = lost > 0 ? { ...stored, problems: [...stored.problems, loss] } : stored;
+  const scan = lost > 0 && !containment.isArchived ? { ...stored, problems: [...stored.problems, loss] } : stored;
   const names = await listUnscannedServices(runtime, containment);
   const hasRestarted = scan.isFinished && readScan(getStore(runtime), scan.key).scannedMs !== scan.scannedMs;
   if (names.length === 0 && !hasRestarted) return scan;

@@ -1,0 +1,94 @@
+// Limits the blocks of containments. See "Room" in docs/design/containment.md.
+import { counterKey, readContainmentCounter } from '@lockstep/auth/token/containment/records';
+import { type Containment, containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { retirementRetentionDays } from '@lockstep/auth/token/limits';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { expectBelow } from '@lockstep/contract/read-set';
+import { filterYielding } from '@lockstep/contract/work-budget';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import { recordInBatches } from '../../request/batches.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { readCarriedItemCount } from './carried-items.ts';
+import { isItemOpen } from './items.ts';
+import {
+  blocksReservedForRootTokens,
+  carriedContainmentBytesMax,
+  containmentLimits,
+  recordsPerBatchMax,
+} from './limits.ts';
+import { omitNames } from './retire.ts';
+import { evidenceItemId } from './status.ts';
+import { countItems, countRoom, getStore, listItems, scanContainments, toFactRecord } from './store.ts';
+
+/** @throws {LockstepError} `failed-precondition` unless the caller may add `count` blocks for a tenant. */
+export function requireRoomForBlocks(runtime: Runtime, call: Call, tenant: string, count: number): void {
+  if (count === 0) return;
+  const isRoot = tenant === rootNamespace;
+  const reserved = isRoot && call.caller?.isRoot !== true ? blocksReservedForRootTokens : 0;
+  const left = countRoom(runtime, 'blocks', tenant) - reserved - count;
+  if (left < 0)
+    throw new LockstepError(
+      'failed-precondition',
+      `a cluster has at most ${containmentLimits.blocks.cluster} blocks, and a tenant ${containmentLimits.blocks.tenant}; use a ${isRoot ? 'root token' : 'token of the root namespace'}, or disable the entity and revoke its tokens`,
+    );
+  // Concurrent requests must not exceed the limit, because a restore's log entry holds the blocks.
+  const counter = `blocks/${isRoot ? tenant : '*'}` as const;
+  expectBelow(call.state, counterKey(counter), readContainmentCounter(call.state, counter) + left + 1);
+}
+
+/** Archives the containments that were released 32 days ago, if their tenant is short of room. */
+export async function archiveContainments(runtime: Runtime): Promise<void> {
+  if (readContainmentCounter(getStore(runtime), 'released') === 0) return;
+  const { restoredIndex } = runtime;
+  const nowMs = await runtime.confirmRead(performance.now() + requestDeadlineMs);
+  const stableMs = nowMs - sumTimeGaps(listTimeGaps(runtime.state(internalMountId), nowMs));
+  for await (const containment of scanContainments(runtime)) {
+    const { key, tenant, release, isArchived } = containment;
+    if (isArchived || release === undefined || stableMs < release.releasedMs + retirementRetentionDays * 86_400_000)
+      continue;
+    if (!isShortOfRoom(runtime, tenant) || countItems(runtime, key) < readCarriedItemCount(runtime, key)) continue;
+    const closed = await filterYielding(
+      await listItems(runtime, containment),
+      (item) => item.id !== evidenceItemId && !isItemOpen(runtime, item, stableMs),
+    );
+    if (runtime.restoredIndex !== restoredIndex) return;
+    const build = (itemIds: readonly string[]) => ({
+      facts: [toFactRecord(runtime, { type: 'containmentArchived', key, itemIds })],
+      expects: [],
+    });
+    if (closed.length === 0) await runtime.recordFacts(build([]));
+    else
+      await recordInBatches(
+        runtime,
+        closed.map(({ id }) => id),
+        { countMax: recordsPerBatchMax, build },
+      );
+  }
+}
+
+function isShortOfRoom(runtime: Runtime, tenant: string): boolean {
+  const limit = tenant === rootNamespace ? 'cluster' : 'tenant';
+  return (['blocks', 'items'] as const).some(
+    (one) => countRoom(runtime, one, tenant) < containmentLimits[one][limit] / 2,
+  );
+}
+
+/** Selects the containments for a restore's log entry. All that count toward the limits fit, unless a restore has exceeded those. */
+export function selectCarried(all: readonly Containment[]): Promise<readonly Containment[]> {
+  const byTenant = Map.groupBy(all, ({ tenant }) => tenant);
+  const weigh = ({ tenant }: Containment): number =>
+    tenant === rootNamespace ? 0 : (byTenant.get(tenant)?.length ?? 0);
+  const ordered = all.toSorted(
+    (a, b) => Number(a.isArchived) - Number(b.isArchived) || weigh(a) - weigh(b) || b.blockedMs - a.blockedMs,
+  );
+  let room = carriedContainmentBytesMax;
+  return filterYielding(ordered, (one) => {
+    // Each also has a tag, a length and a count of items.
+    room -= containmentCodec.encode(omitNames(one)).length + 7;
+    return room >= 0;
+  });
+}

@@ -1,0 +1,30 @@
+// Invariant: a tenant's own containment and releases do not end an operator's containment of the same principal.
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { allow, inRoot } from '../world.ts';
+import { deleteNamespace } from './namespaces.ts';
+
+const namespace = 'suspects';
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { call, write } = world;
+    await write(`sys/namespaces/${namespace}`, {}, inRoot);
+    await write('sys/policies/acl/admin', allow('sys/containment/*'), { namespace });
+    const release: Operation = async (random, id) => {
+      const { auth } = await write('auth/token/create', { policies: ['admin'] }, { namespace });
+      const tenant = { namespace, token: auth.client_token };
+      const body = { principal: `spiffe-id:spiffe://example.org/${id}` };
+      const contain = async (options: object): Promise<string> =>
+        (await write<ContainmentStatus>('sys/containment/contain', body, options)).data.containment.id;
+      const own = random.chance(0.5) ? await contain(tenant) : undefined;
+      const principal = await contain({ namespace });
+      await sleep(2_500);
+      if (own !== undefined) await write('sys/containment/release', { principal: own }, tenant);
+      if ((await call('write', 'sys/containment/release', { principal }, tenant)).ok)
+        world.fail('containment/released-by-tenant', principal);
+    };
+    return { operations: { release }, finish: () => deleteNamespace(world, namespace) };
+  },
+};
