@@ -119,7 +119,7 @@ async function* iterateAdministrationEdges(context: EdgeContext, to: AccessNode)
     await context.pace();
     const edges = engine.inventory?.edges;
     const isUnknownLogin = engine.class === 'auth' && edges === undefined;
-    if (isUnknownLogin || engine.routes.some(({ exposes, isPathHint }) => exposes === undefined && !isPathHint))
+    if (isUnknownLogin || engine.routes.some(({ exposes }) => exposes === undefined))
       context.unknownPaths.push({ kind: 'path', scope: to.scope, name: path });
     for (const request of [...(edges?.administration ?? []), ...engine.routes.flatMap(listPolicyAssignment)])
       yield buildRequestEdge(request, to, path);
