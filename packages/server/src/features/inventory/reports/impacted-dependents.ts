@@ -108,6 +108,7 @@ const declaredUse = {
   isForwarded: false,
   eventType: '',
   credentialAccessor: '',
+  subject: '',
   lastMs: 0,
   address: '',
   // A service reads the current version of a secret.
