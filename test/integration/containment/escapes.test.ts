@@ -5,6 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client, keyPair, listPaths, setUpFleet } from './fleet.fixture.ts';
+import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
+import { waitUntil } from '../../support/wait.ts';
+import { createGap } from '@lockstep/server/apply/inventory/coverage';
 
 const node = await startTestNode();
 const root = new Client({ node });
@@ -80,6 +83,28 @@ test("lists the read of a cubbyhole, and of a webhook's URL", async () => {
   await thief.ask('cubbyhole/key', { key: 'kept' });
   for (const path of [hook, 'cubbyhole/key']) await thief.ask(path);
   expect(listOpen(await root.contain('curious'))).toEqual([hook, 'cubbyhole/*']);
+});
+
+test('a login to a deleted namespace makes the evidence incomplete, also after a sweep', async () => {
+  await root.ask('sys/namespaces/gone', {});
+  const gone = root.with({ namespace: 'gone/' });
+  await gone.ask('sys/auth/spiffe', { type: 'spiffe' });
+  const bundle = (await root.send('spiffe/trust_bundle/web')).text;
+  await gone.ask('auth/spiffe/config', {
+    trust_domain: 'example.org',
+    profile: 'static',
+    bundle,
+    audience: 'lockstep',
+  });
+  await gone.ask('auth/spiffe/role/all', { workload_id_patterns: '*' });
+  const child = await gone.obtain('auth/spiffe/login', { jwt: await (await root.enroll('minter')).mintJwt('app') });
+  await child.lookUp('id');
+  await root.ask('sys/containment/contain', { principal: 'minter', dry_run: true });
+  await root.ask('sys/namespaces/gone', 'DELETE');
+  await waitUntil(async () => (await root.send('sys/namespaces/gone')).status === 404, 'the deletion');
+  const sweeper = new UseSweeper(node.runtime);
+  for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
+  expect((await root.contain('minter')).evidence.problems).toEqual([expect.stringContaining('deleted since')]);
 });
 
 describe("the cluster's own OIDC provider", () => {
@@ -219,4 +244,21 @@ describe('an intercepted invitation', () => {
     await intercept('repeated');
     await expect(invite('repeated', 'data')).rejects.toThrow('lockstep contain');
   });
+});
+
+// This test comes last, because its gap would make the evidence of the others incomplete.
+test('after a gap, lists what the principal could have read as another role', async () => {
+  await root.ask('sys/namespaces/gap', {});
+  const admin = root.with({ namespace: 'gap/' });
+  await admin.ask('sys/auth/approle', { type: 'approle' });
+  await admin.ask('sys/mounts/kv', { type: 'kv' });
+  for (const name of ['reachable', 'other']) await admin.ask(`kv/${name}`, { name });
+  await admin.ask('sys/policy/job', { policy: 'path "kv/reachable" { capabilities = ["read"] }' });
+  await admin.ask('sys/policy/ci', { policy: 'path "auth/approle/role/job/secret-id" { capabilities = ["update"] }' });
+  await admin.ask('auth/approle/role/job', { token_policies: 'job' });
+  await admin.enroll('ci', 'ci');
+  const id = await root.ask('sys/namespaces/gap', undefined, 'data.id');
+  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
+  node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs) });
+  expect(listPaths((await admin.contain('ci')).replace)).toEqual(['kv/reachable']);
 });

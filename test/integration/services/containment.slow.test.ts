@@ -251,6 +251,13 @@ describe.concurrent('a service that keeps running', () => {
       expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBeGreaterThan(0);
     });
 
+    test('is not listed as contained before its reads are listed', async () => {
+      const { admin, operator, principal } = await containAuthor();
+      await admin.write(changedPath, change);
+      await expect.poll(() => admin.read('data.containments.0.state', 'sys/containment')).toBe('contained');
+      expect(listPaths((await operator.readStatus(principal)).replace)).toContain(secret);
+    });
+
     test('leaves the evidence of a released containment incomplete', async () => {
       const { admin, operator, principal } = await containAuthor();
       await admin.as(node.rootToken).write('sys/containment/release', { principal });

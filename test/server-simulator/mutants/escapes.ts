@@ -47,4 +47,10 @@ export const mutants: readonly ServerMutant[] = [
       { module: '/containment/items.ts', from: 'return !isReplaced(runtime, mount, item);', to: 'return true;' },
     ],
   },
+  {
+    name: 'gap-omits-services-of-host',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/reach.ts', from: 'mapYielding(actors,', to: 'mapYielding(starts,' }],
+  },
 ];

@@ -32,7 +32,7 @@ const policies = [group, ...jwtMounts];
 const isGap = (problem: string): boolean => /^Uses |\*$/.test(problem);
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { list, write, remove } = world;
     const mounts = [...(await enableServiceMounts(world)), 'sys/mounts/escape-kv'];
     const logins = [await createJwtLogin(world, jwtMounts[0]), await createJwtLogin(world, jwtMounts[1])] as const;
@@ -43,21 +43,22 @@ export const workload: Workload = {
     await write('identity/group/name/escape', { policies: group });
     await write('sys/service-owners/escape', { runs_on: [{ hosts: group }] });
     const thefts: (readonly [Theft, principal: string])[] = [];
+    let count = 0;
+    const steal = async (run: Escape, random: SeededRandom): Promise<void> => {
+      const known = { credentials: [], expected: new Map(), listed: new Set<string>(), problems: new Set<string>() };
+      const theft = { ...known, world, logins, name: `escape-${++count}`, sentMs: performance.now() };
+      thefts.push([theft, await run(theft, random)]);
+    };
     return {
-      operations: {
-        escape: async (random, id) => {
-          if (thefts.length >= 6) return;
-          const known = {
-            credentials: [],
-            expected: new Map(),
-            listed: new Set<string>(),
-            problems: new Set<string>(),
-          };
-          const theft = { ...known, world, logins, name: `escape-${id}`, sentMs: performance.now() };
-          thefts.push([theft, await random.pick(escapes)(theft, random)]);
-        },
+      operations: { escape: (random) => thefts.length < 4 && steal(random.pick(escapes), random) },
+      check: async () => {
+        // Most rounds leave a gap, so these thefts are the ones with complete evidence.
+        for (const run of escapes.filter(() => choices.chance(0.5)))
+          await steal(run, choices).catch((error: unknown) => {
+            if (!(error instanceof RequestFailure)) throw error;
+          });
+        await Promise.all(thefts.splice(0).map((one) => respond(...one)));
       },
-      check: () => Promise.all(thefts.splice(0).map((one) => respond(...one))),
       finish: async () => {
         await releaseAll(world);
         await removeHosts(world, [group]);
@@ -162,7 +163,8 @@ async function respond(theft: Theft, principal: string): Promise<void> {
   // A gap can hide the login of the second entity.
   if (hasGap && principal.startsWith('entity:')) return;
   for (const use of theft.credentials) if ((await use()).ok) world.fail('escape/works', detail);
-  if (hasGap || !isIntact(theft)) return;
+  // The policies of a deleted credential are unknown if a gap has all its uses.
+  if ((hasGap && isCredential) || !isIntact(theft)) return;
   for (const [path, untilMs] of expected)
     if (world.cluster.wallMs < untilMs && !listed.has(path)) world.fail('escape/unlisted', `${path} of ${detail}`);
   if (isCredential && expected.size === 1 && listed.size > 3) world.fail('escape/follow-ups', detail);

@@ -3,20 +3,17 @@ import { toLinkedEntities } from '@lockstep/auth/token/links';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { encodeNamespaceId, NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId } from '@lockstep/contract/ids';
 import { createLink } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import type { Acl } from '@lockstep/policy/acl';
-import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts';
-import { listIdentityPolicies, readIdentity, resolvePermissions } from '../../request/authenticate.ts';
-import type { EngineRunner, TokenVerifier } from '../../request/runtime-interfaces.ts';
-import { getRoutingState, isWithin, rootScope, type Scope } from '../../request/scope.ts';
+import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
+import { getRoutingState, isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { findGrant } from '../inventory/grants.ts';
 import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
@@ -39,9 +36,11 @@ import type { UnlinkedCredentials } from './unlinked-credentials.ts';
 import { findUnrevoked } from './unrevoked-finder.ts';
 import { readStoredCaller } from '../../apply/inventory/records.ts';
 import { findOtherEntities } from './other-entities.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { findReach, listAcls, type PolicyHolder } from './reach.ts';
 
 export interface ItemSearch {
-  readonly runtime: EngineRunner & TokenVerifier;
+  readonly runtime: Runtime;
   readonly call: Pick<Call, 'now' | 'signal'>;
   readonly tally: CredentialTally;
   readonly flush: MemberFlush;
@@ -65,12 +64,10 @@ const rollbackProblem =
 const replacementProblem =
   'A service that the principal wrote has read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
 
-/** Lists what a principal has read, changed and obtained. If uses may be missing, adds what its policies allow. */
+/** Lists what a principal has read, changed and obtained. If uses may be missing, adds all that it could reach. */
 export function findItems(search: ItemSearch): Promise<FoundItems> {
   return new ItemFinder(search).find();
 }
-
-type PolicyHolder = Pick<UseCaller, 'namespace' | 'entityId' | 'policies'>;
 
 /** The block does not stop the caller of an unlinked use, and the scan does not revoke its certificates. */
 type FoundUse = Use & { readonly isUnlinked?: true };
@@ -190,7 +187,7 @@ class ItemFinder {
 
   async #addUnrevoked(holders: readonly PolicyHolder[]): Promise<void> {
     const { runtime, tally } = this.#search;
-    for await (const found of findUnrevoked(this.#search, (scope) => this.#listAcls(holders, scope))) {
+    for await (const found of findUnrevoked(this.#search, (scope) => listAcls(runtime, holders, scope))) {
       if (this.#isFull()) return;
       if (typeof found === 'string') this.#problems.add(found);
       else {
@@ -231,26 +228,32 @@ class ItemFinder {
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
     const callers: UseCaller[] = [];
     const principals = new Set(tally.containment.principals);
-    for await (const scope of scanScopes(runtime, rootScope))
-      for await (const caller of iterateCallers(runtime, scope.id)) {
-        const isOwnLogin = principals.has(caller.login);
-        if (isOwnLogin) this.#checkEntity(caller, entityIds);
-        const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
-        const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
-        const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
-        const isDerived = (links.length > 0 && sparedUntilMs < blockedMs) || this.#hasAncestorInSeries(caller);
-        if (!isKnown && !isDirect && !isDerived) continue;
-        if (!isWithin(scope, tally.scope.id)) {
-          this.#problems.add(
-            "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",
-          );
-          continue;
-        }
-        callers.push(caller);
-        const isCertain = isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || sparedUntilMs === 0));
-        await this.#addUses(caller, isCertain);
-      }
+    for await (const caller of iterateCallers(runtime)) {
+      const isOwnLogin = principals.has(caller.login);
+      if (isOwnLogin) this.#checkEntity(caller, entityIds);
+      const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
+      const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
+      const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
+      const isDerived = (links.length > 0 && sparedUntilMs < blockedMs) || this.#hasAncestorInSeries(caller);
+      if (!isKnown && !isDirect && !isDerived) continue;
+      if (!this.#checkNamespace(caller)) continue;
+      callers.push(caller);
+      const isCertain = isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || sparedUntilMs === 0));
+      await this.#addUses(caller, isCertain);
+    }
     return callers;
+  }
+
+  /** Returns true if the containment may list a caller's uses, and otherwise adds a problem. */
+  #checkNamespace({ namespace }: UseCaller): boolean {
+    const scope = findScope(this.#search.runtime, NamespaceId(namespace));
+    if (scope === undefined) this.#detachedPaths.add('');
+    else if (isWithin(scope, this.#search.tally.scope.id)) return true;
+    else
+      this.#problems.add(
+        "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",
+      );
+    return false;
   }
 
   async #addUses(caller: UseCaller, isCertain: boolean): Promise<void> {
@@ -338,15 +341,14 @@ class ItemFinder {
     }));
   }
 
-  async #listAcls(holders: readonly PolicyHolder[], scope: Scope): Promise<ReadonlySet<Acl | undefined>> {
-    return new Set(await mapYielding(holders, (holder) => resolveAcl(this.#search.runtime, holder, scope)));
-  }
-
   async #addAllowed(holders: readonly PolicyHolder[]): Promise<void> {
-    const { runtime, tally } = this.#search;
+    const { runtime, call, tally } = this.#search;
+    const reach = await findReach(runtime, call, tally, holders);
+    if (!reach.isComplete)
+      this.#problems.add('The lists may omit what the principal could obtain as another role or entity.');
     for await (const scope of scanScopes(runtime, tally.scope)) {
       if (this.#isFull()) return;
-      const acls = await this.#listAcls(holders, scope);
+      const acls = await reach.listAcls(scope);
       for (const mount of listItemMounts(runtime, scope))
         for (const acl of acls) {
           this.#checks++;
@@ -434,24 +436,4 @@ class ItemFinder {
 function listItemMounts(runtime: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {
   const ids = [mounts.identity, ...readMountTable(getRoutingState(runtime, mounts)).mounts.map(({ id }) => id)];
   return ids.flatMap((id) => findItemMount(runtime, id) ?? []);
-}
-
-/** Returns a caller's current ACL, also if its entity has been disabled or deleted since. */
-function resolveAcl(
-  runtime: TokenVerifier,
-  { namespace, entityId, policies }: PolicyHolder,
-  scope: Scope,
-): Acl | undefined {
-  const token = { namespace: encodeNamespaceId(NamespaceId(namespace)), entityId, policies };
-  const inherited = listIdentityPolicies(
-    readIdentity(runtime, { mounts: getNamespaceMounts(NamespaceId(namespace)) }, entityId),
-  );
-  try {
-    const withoutEntity = { ...token, entityId: '', policies: [...policies, ...inherited] };
-    return (resolvePermissions(runtime, token, scope) ?? resolvePermissions(runtime, withoutEntity, scope))?.acl;
-  } catch (error) {
-    // Policies above the size limit allow nothing.
-    if (error instanceof LockstepError && error.code === 'denied') return undefined;
-    throw error;
-  }
 }

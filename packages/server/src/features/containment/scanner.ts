@@ -21,7 +21,6 @@ import { getTenantId } from '../../request/scope.ts';
 import { type Credential, findLoginPrincipal } from '../inventory/credentials.ts';
 import { countNames } from '../inventory/holdings.ts';
 import type { FlushMembers, MemberFlush } from '../inventory/uses/evidence.ts';
-import type { CarryoverRuntime } from './carried-retirements.ts';
 import { listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
 import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
@@ -33,7 +32,7 @@ import { SuspensionMonitor } from './suspension-monitor.ts';
 import { UnlinkedCredentials } from './unlinked-credentials.ts';
 
 interface ScannerOptions {
-  readonly runtime: ItemSearch['runtime'] & CarryoverRuntime & Pick<Runtime, 'jobFailures'>;
+  readonly runtime: Runtime;
   readonly flushMembers: FlushMembers;
   readonly consensus: Pick<Consensus, 'status'>;
 }

@@ -36,11 +36,29 @@ export async function findObtainable(
   scope: Scope,
   starts: readonly Actor[],
 ): Promise<Pick<PrincipalReport, 'can_become' | 'are_chains_complete'>> {
+  const { found, isComplete } = await searchObtainable(context, scope, starts);
+  const page = new PageCollector<{ readonly steps: Steps }>(context.range, ({ steps }) =>
+    steps.at(-1)?.to === null ? -1 : Number(!isCertain(steps)),
+  );
+  for (const steps of found.values()) page.add({ steps });
+  return { can_become: page.toPage(), are_chains_complete: isComplete };
+}
+
+/** Like {@link findObtainable}. `actors` has `starts`, and all as which they can send requests. */
+export async function searchObtainable(
+  context: ReportContext,
+  scope: Scope,
+  starts: readonly Actor[],
+): Promise<{
+  readonly found: ReadonlyMap<ChainTarget, Steps>;
+  readonly actors: readonly Actor[];
+  readonly isComplete: boolean;
+}> {
+  const queue = starts.map((actor): readonly [Actor, Steps] => [actor, []]);
   const found = new Map<ChainTarget, Steps>();
   const isComplete = await searchWithinLimits(context, async (count) => {
     if (starts.some(({ subject }) => subject.policies.includes(rootPolicyName))) return;
     const index = await indexEdges(context, scope, count);
-    const queue = starts.map((actor): readonly [Actor, Steps] => [actor, []]);
     // The loop also visits the entries that it adds.
     for (const [actor, before] of queue)
       for await (const { access, edge, target } of iterateRequests(context, index, actor)) {
@@ -60,11 +78,7 @@ export async function findObtainable(
         for (const next of actors) queue.push([next, steps]);
       }
   });
-  const page = new PageCollector<{ readonly steps: Steps }>(context.range, ({ steps }) =>
-    steps.at(-1)?.to === null ? -1 : Number(!isCertain(steps)),
-  );
-  for (const steps of found.values()) page.add({ steps });
-  return { can_become: page.toPage(), are_chains_complete: isComplete };
+  return { found, actors: queue.map(([actor]) => actor), isComplete };
 }
 
 async function* iterateRequests(context: ReportContext, index: ReadonlyMap<NamespaceId, EdgesByPolicy>, actor: Actor) {

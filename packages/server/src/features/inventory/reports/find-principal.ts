@@ -34,7 +34,12 @@ type Target =
   | { readonly kind: 'role'; readonly role: Grant }
   | { readonly kind: 'policy'; readonly name: string }
   /** A token, or anything else that has no entity. `principals` selects what derives from it. */
-  | { readonly kind: 'credential'; readonly token: Token | undefined; readonly principals: readonly string[] };
+  | {
+      readonly kind: 'credential';
+      readonly token: Token | undefined;
+      readonly principals: readonly string[];
+      readonly callerId?: string | undefined;
+    };
 
 /** A principal that the client may see. */
 export type FoundPrincipal = Target & {
@@ -172,7 +177,9 @@ async function findByCredential(
       if (token !== undefined) return match.token(token, matchedBy) ?? [];
       const shownKind = found.kind === 'token' || found.kind === 'secret-id' ? found.kind : 'entity';
       const reference = visibility.reveal(scope, { kind: shownKind, name: found.name, path: found.name });
-      return reference === null ? [] : { kind: 'credential' as const, token, principals, scope, reference, matchedBy };
+      return reference === null
+        ? []
+        : { kind: 'credential' as const, token, principals, callerId: found.caller?.id, scope, reference, matchedBy };
     },
   );
 }

@@ -86,6 +86,7 @@ function isCallerOf(context: ReportContext, found: FoundPrincipal, caller: Calle
   if (found.kind === 'role') return caller.role?.path.toLowerCase() === found.role.path.toLowerCase();
   if (found.kind === 'credential') {
     if (found.token !== undefined) return identifyCaller(found.token).id === caller.id;
+    if (found.callerId !== undefined) return found.callerId === caller.id;
     // The principal may be a deleted entity or login.
     const own = [caller.login, derivePrincipal(caller.scope.id, 'entity', caller.entityId)];
     return own.some((principal) => found.principals.includes(principal));

@@ -19,6 +19,7 @@ import {
   parseCallerId,
   pathUsesPrefix,
   subjectPrefix,
+  callerKey,
 } from '../../../apply/inventory/keys.ts';
 import { readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
@@ -136,10 +137,10 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
   return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
-/** Yields the callers whose tokens belong to a namespace. Their uses may also be in its descendants. */
-export async function* iterateCallers(runtime: Runtime, namespace: NamespaceId): AsyncGenerator<UseCaller> {
+/** Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones. Their uses may be in descendants. */
+export async function* iterateCallers(runtime: Runtime, namespace?: NamespaceId): AsyncGenerator<UseCaller> {
   const state = getUsesState(runtime);
-  for await (const key of scanKeys(state, namespaceIndexPrefix(namespace))) {
+  for await (const key of scanKeys(state, namespace === undefined ? callerKey('') : namespaceIndexPrefix(namespace))) {
     const caller = readStoredCaller(state, parseCallerId(key))?.caller;
     if (caller !== undefined) yield caller;
   }

@@ -1,4 +1,4 @@
-import { NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId, decodeNamespaceId } from '@lockstep/contract/ids';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
 import { createGap } from '../../../apply/inventory/coverage.ts';
@@ -156,8 +156,14 @@ function mergeDetachedUse(runtime: LogWriter, key: string, stableMs: number): re
   const stored = key.startsWith(usePrefix) ? readDetachedUse(runtime, key) : undefined;
   if (stored === undefined || stableMs - stored.lastMs - useResolutionMs > useRetentionMs) return [];
   const { caller, tenant = '' } = readStoredCaller(getUsesState(runtime), parseCallerId(key)) ?? {};
-  if (caller === undefined || findScope(runtime, NamespaceId(caller.namespace)) === undefined) return [];
-  const place = { namespace: caller.namespace, mount: deletedMountId, isMerged: true };
+  if (caller === undefined) return [];
+  // The caller of a deleted namespace stays while a principal from which it derives can be contained.
+  const namespace = [
+    ...[caller, ...caller.linkedEntities].map((one) => NamespaceId(one.namespace)),
+    ...caller.tokenSeries.map((series) => decodeNamespaceId(series.slice(0, series.indexOf('.')))),
+  ].find((id) => findScope(runtime, id) !== undefined);
+  if (namespace === undefined) return [];
+  const place = { namespace, mount: deletedMountId, isMerged: true };
   return [
     { caller, tenant, uses: [{ ...storedUseCodec.initial, ...place, capability: 'read', lastMs: stored.lastMs }] },
   ];

@@ -1,0 +1,86 @@
+// Determines what a principal could have used, for a containment whose recorded uses are incomplete.
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { Acl } from '@lockstep/policy/acl';
+import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { listIdentityPolicies, readIdentity } from '../../request/authenticate.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { findScope, isWithin, type Scope } from '../../request/scope.ts';
+import { searchObtainable } from '../inventory/reports/can-become.ts';
+import { resolveCandidateAccess } from '../inventory/reports/holders.ts';
+import { createJobContext } from '../inventory/reports/run-report.ts';
+import { resolveAccess, type Subject, listRolePolicies, readRoles } from '../inventory/reports/subjects.ts';
+import type { ReportContext } from '../inventory/reports/context.ts';
+import type { CredentialTally } from './credential-tally.ts';
+
+export type PolicyHolder = Pick<UseCaller, 'namespace' | 'entityId' | 'policies'>;
+type PathAcl = Pick<Acl, 'grantsBelow' | 'capabilities'>;
+
+interface Reach {
+  /** False if the search has reached a limit, or a mount does not declare its edges. */
+  readonly isComplete: boolean;
+  readonly listAcls: (scope: Scope) => Promise<Iterable<PathAcl | undefined>>;
+}
+
+const unlimited: PathAcl = { grantsBelow: () => true, capabilities: () => ['root'] };
+
+/** Follows the access graph from `holders`, within a namespace and its descendants. It assumes that every condition holds. */
+export async function findReach(
+  runtime: Runtime,
+  job: Pick<Call, 'now' | 'signal'>,
+  { scope: top, containment }: Pick<CredentialTally, 'scope' | 'containment'>,
+  holders: readonly PolicyHolder[],
+): Promise<Reach> {
+  const context = createJobContext(runtime, job, top);
+  const logins = containment.kind === 'token' ? [] : await listLoginRoles(context, containment.entityId);
+  const starts = (await listSubjects(runtime, [...holders, ...logins])).map((subject) => ({
+    subject,
+    role: undefined,
+    group: undefined,
+  }));
+  const { found, actors, isComplete } = await searchObtainable(context, top, starts);
+  const administered = [...found.keys()].flatMap(({ node }) => (node.kind === 'namespace' ? node.scope.id : []));
+  return {
+    isComplete,
+    listAcls: async (scope) =>
+      administered.some((id) => isWithin(scope, id))
+        ? [unlimited]
+        : new Set(await mapYielding(actors, (actor) => resolveCandidateAccess(context, actor, scope)?.acl)),
+  };
+}
+
+/** Lists the roles of an entity's user, host or service, because a gap can have all its logins. */
+async function listLoginRoles(context: ReportContext, entityId: string): Promise<readonly PolicyHolder[]> {
+  const { graph, scope } = context;
+  const edges = await graph.listEdges('to', { kind: 'entity', scope, name: entityId }, ['logs-in-as']);
+  const nodes = edges.map(({ from }) => from);
+  for await (const { node } of graph.traverse('from', [...nodes], ['logs-in-as', 'member-of'])) nodes.push(node);
+  const { byPath } = await readRoles(context, scope);
+  return nodes
+    .flatMap(({ kind, name }) => (kind === 'role' ? (byPath.get(name) ?? []) : []))
+    .map((role) => ({ namespace: scope.id, entityId, policies: listRolePolicies(role) }));
+}
+
+/** Returns the current ACLs of the holders themselves. */
+export async function listAcls(
+  runtime: Runtime,
+  holders: readonly PolicyHolder[],
+  scope: Scope,
+): Promise<ReadonlySet<Acl | undefined>> {
+  const subjects = await listSubjects(runtime, holders);
+  return new Set(await mapYielding(subjects, (subject) => resolveAccess(runtime, subject, scope)?.acl));
+}
+
+/** A holder keeps its policies although its entity has been disabled or deleted since. */
+async function listSubjects(runtime: Runtime, holders: readonly PolicyHolder[]): Promise<readonly Subject[]> {
+  const subjects = await mapYielding(holders, ({ namespace, entityId, policies }): readonly Subject[] => {
+    const scope = findScope(runtime, NamespaceId(namespace));
+    if (scope === undefined) return [];
+    const identity = readIdentity(runtime, scope, entityId);
+    return identity?.entity.isDisabled === false
+      ? [{ scope, entityId, policies }]
+      : [{ scope, entityId: '', policies: [...policies, ...listIdentityPolicies(identity)] }];
+  });
+  return subjects.flat();
+}
