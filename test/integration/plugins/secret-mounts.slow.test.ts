@@ -272,7 +272,16 @@ describe('leases', () => {
   });
 });
 
-it('revokes the leases of a withdrawn plugin, and keeps its catalog entry until then', async () => {
+/** A tenant's leases must not prevent the removal of a plugin. */
+async function deregisterAndRestore(entry: string, mount: string): Promise<void> {
+  const { command, sha256, args } = await node.data('GET', entry);
+  expect
+    .soft(await node.call('DELETE', entry))
+    .toMatchObject({ status: 200, text: expect.stringContaining(`leases of ${mount}`) });
+  await node.data('POST', entry, { command, sha256, args });
+}
+
+it('revokes the leases of a withdrawn plugin, and starts it for nothing else', async () => {
   const own = await directory.register(node, 'withdrawn');
   const [access, entry] = ['sys/config/namespace-access/former', 'sys/plugins/catalog/secret/withdrawn'];
   await node.data('POST', 'sys/namespaces/former', {});
@@ -281,7 +290,9 @@ it('revokes the leases of a withdrawn plugin, and keeps its catalog entry until 
   const lease = { lease_id: (await node.call('GET', 'former/p/creds/web')).body['lease_id'] };
   await node.data('POST', access, { plugins: [] });
   await expect(node.data('POST', 'former/sys/leases/renew', lease)).rejects.toThrow('may not use the plugin');
-  expect.soft((await node.call('DELETE', entry)).text).toContain('leases of former/p/');
+  const tuned = node.data('POST', 'former/sys/mounts/p/tune', { options: { mode: 'other' } });
+  await expect(tuned).rejects.toThrow('may not use the plugin');
+  await deregisterAndRestore(entry, 'former/p/');
   expect(own.listUsers()).toHaveLength(1);
   await node.data('POST', 'former/sys/leases/revoke', { ...lease, sync: true });
   expect(own.listUsers()).toEqual([]);
@@ -295,7 +306,7 @@ it('issues no lease from the instance of a deregistered plugin', async () => {
   expect(own.listUsers()).toEqual([]);
 });
 
-it('revokes the leases of a withdrawn database plugin, and keeps its catalog entry until then', async () => {
+it('revokes the leases of a withdrawn database plugin, with their own statements', async () => {
   const system = new FakeExternalSystem();
   const connection = { plugin_name: 'ledger', address: await system.start(), allowed_roles: '*' };
   onTestFinished(() => system.stop());
@@ -310,7 +321,8 @@ it('revokes the leases of a withdrawn database plugin, and keeps its catalog ent
   await node.data('POST', 'bank/db/roles/web', { db_name: 'main', creation_statements: ['create'] });
   const { lease_id } = (await node.call('GET', 'bank/db/creds/web')).body;
   await node.data('DELETE', access);
-  expect.soft((await node.call('DELETE', entry)).text).toContain('leases of bank/db/');
+  await deregisterAndRestore(entry, 'bank/db/');
+  await node.data('POST', 'bank/db/roles/web', { db_name: 'main', revocation_statements: ['create'] });
   expect(system.accounts.size).toBe(1);
   await node.data('POST', 'bank/sys/leases/revoke', { lease_id, sync: true });
   expect(system.accounts.size).toBe(0);

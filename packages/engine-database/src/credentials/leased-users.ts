@@ -51,7 +51,7 @@ export async function renewLeasedUser(
 /**
  * Drops a lease's database account. Uses the role's current revocation statements, so that an operator can fix a
  * failing revocation by editing the role. Falls back to the statements stored in the lease if the role or connection
- * was deleted, or if the role may no longer use the connection.
+ * was deleted, if the role may no longer use the connection, or if the namespace may no longer use the plugin.
  */
 export async function dropLeasedUser(call: Call, lease: IssuedLeaseOrToken): Promise<Decision<DatabaseFact>> {
   const leased = leasedUserCodec.decode(lease.payload);
@@ -60,8 +60,9 @@ export async function dropLeasedUser(call: Call, lease: IssuedLeaseOrToken): Pro
   const deleted = findDeletedConnection(call.state, name);
   const connection = deleted ?? requireConnection(call.state, name);
   const isCurrent = role?.connection === name && deleted === undefined && allowsRole(connection, role.name);
-  const { revocationStatements: statements } = isCurrent ? role : leased;
-  await withDatabase(allowWithdrawnPlugin(call, connection), connection, (database) =>
+  const withdrawn = allowWithdrawnPlugin(call, connection);
+  const { revocationStatements: statements } = isCurrent && withdrawn === undefined ? role : leased;
+  await withDatabase(withdrawn ?? call, connection, (database) =>
     database.dropUser({ username: resolveDatabaseUsername(call.state, username), hosts, statements }, call.signal),
   );
   return {

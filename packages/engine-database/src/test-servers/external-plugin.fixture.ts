@@ -7,7 +7,8 @@ export const plugin: DatabasePlugin = defineDatabasePlugin({
   createUser: async (connection, { username }) => void (await call(connection, 'create', username)),
   changePassword: async () => undefined,
   extendUser: async (connection, { username }) => void (await call(connection, 'renew', username)),
-  dropUser: async (connection, { username }) => void (await call(connection, 'revoke', username)),
+  dropUser: async (connection, { username, statements }) =>
+    void (await call(connection, statements.includes('create') ? 'create' : 'revoke', username)),
   listUsers: async (connection) => (await call(connection, 'list', 'all')).split(' '),
   canLogIn: async () => true,
 });

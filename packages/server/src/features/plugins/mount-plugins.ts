@@ -34,7 +34,15 @@ export function createMountPlugins(starter: PluginStarter): MountPlugins {
       const known = versions.map((version) => version || 'an unversioned entry').join(', ');
       throw fieldError('plugin_version', `is not in the catalog, which has ${known} of "${wanted.name}"`);
     },
-    startAfter: (_call, mount, decision) => startAfter(starter, mount, decision),
+    startAfter: (call, mount, decision) => {
+      const name = mount.plugin?.name ?? '';
+      if (!isPluginAllowed(runtime, call.namespace, name))
+        throw new LockstepError(
+          'failed-precondition',
+          `the namespace may not use the plugin "${name}"; see sys/config/namespace-access`,
+        );
+      return startAfter(starter, mount, decision);
+    },
     findRunning: (mountId) => readRunningPlugin(runtime.state(MountId(mountId))),
   };
 }

@@ -17,7 +17,7 @@ import { listPluginMounts } from './mount-plugins.ts';
 import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
 import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
-import { requireNoLeases } from './remaining-leases.ts';
+import { warnOfLeases } from './remaining-leases.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -169,7 +169,7 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
   return { name, version: canonicalizeVersion(version), command, sha256, args, env, engineClass };
 }
 
-/** As in Vault, a plugin can be removed while it is mounted, and removing an absent entry succeeds. Its leases must have ended. */
+/** As in Vault, removing an absent entry succeeds. No mount or lease prevents a removal, because the plugin may be malicious. */
 async function deregister(
   runtime: StateReader,
   call: Call,
@@ -186,10 +186,10 @@ async function deregister(
     const known = versions.map((one) => one || 'an unversioned entry').join(', ');
     return { reply: { warnings: [`nothing was removed: the catalog has ${known} of "${name}"; specify the version`] } };
   }
-  await requireNoLeases(runtime, removed);
   const warnings = listPluginMounts(runtime)
     .filter((mount) => !mount.isDisabled && isSamePlugin(removed, { ...mount.plugin, engineClass: mount.class }))
-    .map((mount) => `"${getFullPath(mount)}" uses the removed plugin, and cannot start again until it is registered`);
+    .map((mount) => `"${getFullPath(mount)}" uses the removed plugin, and cannot start again until it is registered`)
+    .concat(await warnOfLeases(runtime, removed));
   return {
     facts: [{ type: 'pluginDeregistered', name, version, engineClass }],
     reply: warnings.length === 0 ? {} : { warnings },

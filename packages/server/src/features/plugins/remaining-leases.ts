@@ -1,4 +1,3 @@
-import { LockstepError } from '@lockstep/contract/errors';
 import { MountId } from '@lockstep/contract/ids';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
@@ -10,15 +9,14 @@ import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { listPluginMounts } from './mount-plugins.ts';
 import { getFullPath } from './plugin-mount.ts';
 
-/** Throws `failed-precondition` if a mount of any namespace has leases that only this catalog entry can revoke. */
-export async function requireNoLeases(runtime: StateReader, plugin: PluginId): Promise<void> {
+/** Returns a warning if a mount of any namespace has leases that only this catalog entry can revoke. */
+export async function warnOfLeases(runtime: StateReader, plugin: PluginId): Promise<readonly string[]> {
   const path =
     plugin.engineClass === '' ? await findLeasingDatabase(runtime, plugin) : findLeasingMount(runtime, plugin);
-  if (path !== undefined)
-    throw new LockstepError(
-      'failed-precondition',
-      `the plugin "${plugin.name}" must still revoke the leases of ${path}; revoke them, or switch to another version first`,
-    );
+  if (path === undefined) return [];
+  return [
+    `the leases of ${path}, and of any other mount with this plugin, need it for their revocation; switch to another version, or register it again`,
+  ];
 }
 
 function findLeasingMount(runtime: StateReader, plugin: PluginId): string | undefined {
