@@ -43,7 +43,7 @@ function selectLogger(selected: string): readonly LoggerName[] {
 }
 
 function readRecentLines({ log }: NodeContext): Reply {
-  return { raw: { contentType: 'application/x-ndjson', body: Buffer.from(log.tail.listRecent().join('')) } };
+  return { raw: { contentType: 'application/x-ndjson', body: Buffer.from(log.tail.formatRecent()) } };
 }
 
 /** Declares a field that accepts any spelling of a log level. An optional field defaults to `info`. */

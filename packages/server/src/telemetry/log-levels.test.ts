@@ -40,8 +40,10 @@ test('keeps a bounded number of recent lines, whatever the level of the output',
   const { log, lines } = openLog({ level: 'error' });
   for (let index = 0; index < 2_000; index++) log.info('e', { index, padding: 'x'.repeat(1_000) });
   expect(lines).toEqual([]);
-  expect(log.tail.listRecent().join('').length).toBeLessThanOrEqual(recentLogCharactersMax);
-  expect(log.tail.listRecent().at(-1)).toContain('"index":1999');
+  const [notice = '', ...recent] = log.tail.formatRecent().split(/(?<=\n)/);
+  expect(JSON.parse(notice)).toMatchObject({ event: 'older-lines-omitted', count: 2_000 - recent.length });
+  expect(recent.join('').length).toBeLessThanOrEqual(recentLogCharactersMax);
+  expect(recent.at(-1)).toContain('"index":1999');
 });
 
 test('a flag takes precedence over LOCKSTEP_ variables, and those over VAULT_ variables', () => {

@@ -14,6 +14,7 @@ export class LogTail {
   readonly #subscribers = new Set<LogSubscriber>();
   readonly #recent: string[] = [];
   #recentCharacters = 0;
+  #appendedCount = 0;
 
   /** Returns whether a line of this level would be kept or passed to a subscriber. */
   accepts(level: LogLevel): boolean {
@@ -26,14 +27,17 @@ export class LogTail {
     for (const subscriber of this.#subscribers)
       if (isLevelEnabled(level, subscriber.level)) subscriber.onLine(jsonLine);
     if (!isLevelEnabled(level, 'info')) return;
+    this.#appendedCount++;
     this.#recent.push(jsonLine);
     this.#recentCharacters += jsonLine.length;
     while (this.#recentCharacters > recentLogCharactersMax) this.#recentCharacters -= this.#recent.shift()?.length ?? 0;
   }
 
-  /** Returns the latest JSON lines, oldest first. */
-  listRecent(): readonly string[] {
-    return [...this.#recent];
+  /** Returns the latest JSON lines, oldest first. If older ones were dropped, a first line counts them. */
+  formatRecent(): string {
+    const count = this.#appendedCount - this.#recent.length;
+    const notice = count === 0 ? '' : `${JSON.stringify({ level: 'info', event: 'older-lines-omitted', count })}\n`;
+    return notice + this.#recent.join('');
   }
 
   /** Passes new lines to `subscriber`, which must not log. Returns a function that unsubscribes. */

@@ -100,7 +100,7 @@ function ItemSection({ kind, items }: { readonly kind: ItemList; readonly items:
         <h2>{kind.title}</h2>
         {items.length > visibleItemsMax ? <a href={kind.href}>Show all</a> : null}
       </header>
-      <p class="muted">{kind.hint}</p>
+      <p class="muted">This list is a sample. {kind.hint}</p>
       <ul class="rows items">
         {items.slice(0, visibleItemsMax).map(({ path, href, command }) => (
           <li key={path}>
