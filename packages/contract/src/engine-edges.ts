@@ -1,4 +1,5 @@
 // What an engine adds to the access graph: the requests with which a client can obtain the access of another.
+import type { KeyObject } from 'node:crypto';
 import type { Call } from './engine.ts';
 import type { JsonObject } from './json.ts';
 
@@ -14,6 +15,8 @@ export interface EngineEdges {
   readonly findTrust?: (call: Call) => Promise<(role: string) => Trust>;
   /** Lists the signed credentials that the mount issues. */
   readonly listIssuances?: (call: Call) => Promise<readonly Issuance[]>;
+  /** Yields the keys that sign any input. They can be many, so only a login of their namespace with `hasStaticKeys` reads them. */
+  readonly iterateSigningKeys?: (call: Call) => AsyncIterable<Issuance>;
 }
 
 export interface EdgeRequest {
@@ -35,19 +38,36 @@ export interface EdgeRequest {
 
 /** A login may accept an {@link Issuance} if they share a signer, and their SPIFFE IDs overlap. */
 export interface Trust {
-  /** The key identifiers of CAs in hex, and the results of {@link identifyJwk} and {@link identifyIssuerUrl}. */
+  /** The key identifiers of CAs in hex, and the results of the `identify` functions below. */
   readonly signers: readonly string[];
   /** With the wildcards of a policy. Undefined if the names are not known. */
   readonly spiffeIds?: readonly string[];
+  /** True if the login's settings list public keys. */
+  readonly hasStaticKeys?: boolean;
 }
 
-export interface Issuance extends Trust {
+export interface Issuance extends Omit<Trust, 'hasStaticKeys'> {
   readonly requests: readonly EdgeRequest[];
 }
 
 /** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */
 export function identifyJwk({ n, x }: { readonly n?: string; readonly x?: string }): string {
   return `jwk:${n ?? x}`;
+}
+
+/** Like {@link identifyJwk}. Returns nothing for a key without a JWK form, such as an RSA-PSS key. No mount signs JWTs with one. */
+export function identifyKey(key: KeyObject): readonly string[] {
+  try {
+    const jwk = key.export({ format: 'jwk' });
+    return (jwk.n ?? jwk.x) === undefined ? [] : [identifyJwk(jwk)];
+  } catch {
+    return [];
+  }
+}
+
+/** Identifies the bundle that a SPIFFE mount of the call's namespace has for a federated trust domain. */
+export function identifyFederation({ namespace }: Call, mountPath: string, trustDomain: string): string {
+  return `federation:${namespace.path}${mountPath.replace(/\/$/, '')} ${trustDomain}`;
 }
 
 /** Reduces the URL of an issuer or its keys to the API path of the issuer. A cluster can have any host name. */

@@ -17,9 +17,12 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
   return {
     listIssuances: async ({ state }) => {
       const signers = new Set<string>();
-      for await (const key of scanKeys(state, issuerPrefix))
-        for (const { der } of findIssuerById(state, key.slice(issuerPrefix.length))?.chain ?? [])
-          for (const id of listKeyIdentifiers(der)) signers.add(id);
+      for await (const key of scanKeys(state, issuerPrefix)) {
+        const issuer = findIssuerById(state, key.slice(issuerPrefix.length));
+        // Anyone can import the certificate of a CA.
+        if (issuer === undefined || issuer.record.keyId === '') continue;
+        for (const { der } of issuer.chain) for (const id of listKeyIdentifiers(der)) signers.add(id);
+      }
       return [{ signers: [...signers], requests }];
     },
   };

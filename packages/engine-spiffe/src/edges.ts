@@ -3,7 +3,8 @@ import {
   type EdgeRequest,
   type EngineEdges,
   identifyIssuerUrl,
-  identifyJwk,
+  identifyFederation,
+  identifyKey,
   type Issuance,
 } from '@lockstep/contract/engine-edges';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -12,9 +13,9 @@ import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
 import { getIssuerUrl } from './config.ts';
 import { findTrustBundle } from './federation.ts';
-import { rolePrefix } from './keys.ts';
+import { federationPrefix, rolePrefix } from './keys.ts';
 import { isWorkloadPlaceholder, listPlaceholders, replacePlaceholders } from './placeholders.ts';
-import { findConfig } from './records.ts';
+import { findConfig, requireIssuers } from './records.ts';
 import { findRole } from './roles.ts';
 import type { ParsedRole } from './workload-names.ts';
 
@@ -33,9 +34,11 @@ async function listIssuances(call: Call): Promise<readonly Issuance[]> {
   if (config === undefined || bundle === undefined) return [];
   const { roots, jwtKeys } = parseBundle(bundle, 'bundle');
   const urls = [getIssuerUrl(call, config), call.namespace.path + call.mount.path];
+  const issuers = requireIssuers(call.state);
+  const parents = [...issuers.active.chain, ...issuers.parentRoots];
   const byRoute = {
-    mintjwt: [...jwtKeys.map(({ key }) => identifyJwk(key.export({ format: 'jwk' }))), ...urls.map(identifyIssuerUrl)],
-    mintx509: roots.flatMap(({ certificate }) => listKeyIdentifiers(certificate.der)),
+    mintjwt: [...jwtKeys.flatMap(({ key }) => identifyKey(key)), ...urls.map(identifyIssuerUrl)],
+    mintx509: [...roots.map(({ certificate }) => certificate.der), ...parents].flatMap(listKeyIdentifiers),
   };
   const issuances: Issuance[] = [];
   for await (const key of scanKeys(call.state, rolePrefix)) {
@@ -52,6 +55,13 @@ async function listIssuances(call: Call): Promise<readonly Issuance[]> {
         requests: [{ kind: 'can-issue', path, action: 'mint an SVID for', condition }],
       });
     }
+  }
+  for await (const key of scanKeys(call.state, federationPrefix)) {
+    const domain = key.slice(federationPrefix.length);
+    issuances.push({
+      signers: [identifyFederation(call, call.mount.path, domain)],
+      requests: [{ kind: 'can-redefine', path: `federation/${domain}`, action: 'replace the trust bundle of' }],
+    });
   }
   return [...issuances, { signers: Object.values(byRoute).flat(), requests: [roleWrite] }];
 }

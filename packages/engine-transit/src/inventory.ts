@@ -1,7 +1,11 @@
 import { hash } from 'node:crypto';
 import type { EngineInventory, Exposure, ObjectType } from '@lockstep/contract/inventory';
 import { keySettingsPrefix } from './keys.ts';
-import { readKeySettings, readKeyVersion } from './records.ts';
+import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
+import type { Call } from '@lockstep/contract/engine';
+import { type EdgeRequest, identifyKey, type Issuance } from '@lockstep/contract/engine-edges';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { loadPublicKey } from './usable-key.ts';
 
 export const transitKey: ObjectType = { kind: 'key', folder: 'keys/' };
 
@@ -14,8 +18,43 @@ export const keyMaterial: Exposure = {
 };
 
 export const inventory: EngineInventory = {
+  edges: { iterateSigningKeys },
   findRevision: (state, name) => {
     const version = readKeyVersion(state, name, readKeySettings(state, name)?.latestVersion ?? 0);
     return version && hash('sha256', Buffer.concat([version.secret, version.hmacKey]), 'base64');
   },
 };
+
+/** Yields each version of each asymmetric key. Any other key yields one entry without a signer, so that the caller can limit the scan. */
+async function* iterateSigningKeys({ state }: Call): AsyncGenerator<Issuance> {
+  for await (const key of scanKeys(state, keySettingsPrefix)) {
+    const name = key.slice(keySettingsPrefix.length);
+    const settings = readKeySettings(state, name);
+    if (settings === undefined) continue;
+    const exports = [
+      `export/+/${name}`,
+      `export/+/${name}/+`,
+      `byok-export/+/${name}`,
+      `byok-export/+/${name}/+`,
+      `backup/${name}`,
+    ];
+    const requests = [
+      ...[`sign/${name}`, `sign/${name}/+`].map(
+        (path): EdgeRequest => ({ kind: 'can-issue', path, action: 'sign a JWT for' }),
+      ),
+      ...exports.map((path) => ({ ...keyExport, path })),
+    ];
+    for (let number = getOldestVersion(settings); number <= settings.latestVersion; number++) {
+      const version = readKeyVersion(state, name, number);
+      yield { signers: version?.publicKey.length ? identifyKey(loadPublicKey(version)) : [], requests };
+      if (version?.publicKey.length === 0) break;
+    }
+  }
+}
+
+const keyExport = {
+  kind: 'can-issue',
+  action: 'export a signing key for',
+  condition: 'it may export the private key',
+  isRead: true,
+} as const;

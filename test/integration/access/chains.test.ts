@@ -1,4 +1,4 @@
-import { createPublicKey } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import type { AccessChain, PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
 import { mountableEngines } from '@lockstep/server/apply/mount-engines';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -96,6 +96,8 @@ describe('who can', () => {
     ['sys/services/*', 'update', undefined],
     ['sys/service-owners/shop', 'create update sudo', 'approve a place for shop-orders?'],
     ['auth/approle/role/app/secret-id', 'update', 'create a secret ID for app?'],
+    ['auth/approle/role/App/secret-id', 'update', 'create a secret ID for app?'],
+    ['auth/+/role/AP*', 'update', 'create a secret ID for app?', 'allowed_parameters = { metadata = [] }'],
     ['auth/token/create/app', 'update', 'create a token with app'],
     ['auth/token/create/open', 'update', 'create a token with any policy?'],
     ['auth/token/create', 'update sudo', 'create a token with any policy?'],
@@ -126,6 +128,31 @@ describe('who can', () => {
     const denied = await admin.createToken({ policies: ['reader', 'denied'], display_name: 'denied' });
     expect(findChain(await reportPath(admin), 'token-denied')).toBe('create a token with only reader?');
     await (await denied.createToken({ policies: ['reader'] })).send('GET', secret);
+  });
+
+  test('includes a token that can drop the policy that denies a step', async () => {
+    const path = 'auth/token/create/app';
+    const allowing = await createGroup(admin, rule(path, 'update') + rule('auth/token/create', 'update'));
+    const policies = [allowing, await createGroup(admin, rule(path, 'deny'))];
+    const child = await (await admin.createToken({ policies, display_name: 'step' })).createToken({
+      policies: allowing,
+    });
+    await child.as(await child.writeFor('auth.client_token', path)).send('GET', secret);
+    expect(findChain(await reportPath(admin), 'token-step')).toBe('create a token with app?');
+  });
+
+  test('omits a token role that allows only the root policy', async () => {
+    await root.write('auth/token/roles/root', { allowed_policies: 'root' });
+    const name = await createGroup(root, rule('auth/token/create/root', 'update'));
+    await expect((await root.createToken({ policies: name })).write('auth/token/create/root')).rejects.toThrow(
+      'root tokens',
+    );
+    expect(JSON.stringify(await reportPath(root.in('shop')))).not.toContain(`"${name}"`);
+  });
+
+  test('includes whoever can add a node', async () => {
+    const name = await createGroup(root, rule('sys/cluster/invite', 'update sudo'));
+    expect(findChain(await reportPath(root.in('shop')), name)).toBe('invite a node?');
   });
 
   test('follows a templated rule for the entity that it fits', async () => {
@@ -168,6 +195,131 @@ describe('who can', () => {
       (engine) => engine.class === 'auth' && engine.inventory?.edges === undefined,
     );
     expect(undeclared.map(({ kind }) => kind)).toEqual(['plugin']);
+  });
+});
+
+describe('trust', () => {
+  const reader = { token_policies: 'reader' };
+  const jwtRole = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'a' };
+  const ca = { common_name: 'Root', key_type: 'ec', ttl: '720h' };
+  const domain = { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' };
+
+  async function createTenant(method: string, ...engines: readonly string[]): Promise<Session> {
+    const tenant = await root.createTenant(`trust-${++groups}`);
+    await tenant.write('sys/policies/acl/reader', { policy: rule('kv/secret', 'read') });
+    await tenant.write(`sys/auth/${method}`, { type: method });
+    for (const type of engines) await tenant.write(`sys/mounts/${type}`, { type });
+    return tenant;
+  }
+
+  async function follow(tenant: Session, path: string): Promise<string | undefined> {
+    const name = await createGroup(tenant, rule(path, 'read update'));
+    const report = await reportPath(root.in(tenant.namespace), 'kv/secret');
+    expect(report.are_chains_complete).toBe(true);
+    return findChain(report, name);
+  }
+
+  test("leads from an auth method's settings to its external groups", async () => {
+    const tenant = await createTenant('jwt');
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, groups_claim: 'groups' });
+    await tenant.write('identity/group-alias', {
+      name: 'staff',
+      mount_accessor: await tenant.read('data.accessor', 'sys/auth/jwt'),
+      canonical_id: await tenant.writeFor('data.id', 'identity/group', {
+        name: 'staff',
+        type: 'external',
+        policies: 'reader',
+      }),
+    });
+    expect(await follow(tenant, 'auth/jwt/config')).toBe('configure the auth method of staff?');
+  });
+
+  test('leads from a federation to the logins that use its bundle', async () => {
+    const tenant = await createTenant('spiffe', 'spiffe');
+    await tenant.write('spiffe/config', domain);
+    const bundle = await admin.read('data.certificate', 'pki/cert/ca');
+    await tenant.write('spiffe/federation/other.org', { profile: 'static', bundle });
+    await tenant.write('auth/spiffe/config', { trust_domain: 'other.org', profile: 'local', mount: 'spiffe' });
+    await tenant.write('auth/spiffe/role/app', { ...reader, workload_id_patterns: 'app' });
+    expect(await follow(tenant, 'spiffe/federation/*')).toBe('replace the trust bundle of app?');
+    const name = await createGroup(admin, rule('spiffe/federation/*', 'update'));
+    expect(findChain(await reportPath(admin), name)).toBeUndefined();
+  });
+
+  test('leads from a transit key to the logins that trust it', async () => {
+    const tenant = await createTenant('jwt', 'transit');
+    for (const name of ['jwt', 'other']) await tenant.write(`transit/keys/${name}`, { type: 'ecdsa-p256' });
+    await tenant.write('auth/jwt/config', {
+      jwt_validation_pubkeys: [await tenant.read('data.keys.1.public_key', 'transit/keys/jwt')],
+    });
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
+    for (const type of ['aes256-gcm96', 'ed25519', 'mldsa-44']) await tenant.write(`transit/keys/${type}`, { type });
+    await tenant.write('transit/keys/jwt/rotate');
+    expect(await follow(tenant, 'transit/sign/jwt')).toBe('sign a JWT for app?');
+    expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
+  });
+
+  test('leads from identity tokens to a login with the URL of their keys', async () => {
+    await root.write('sys/auth/url', { type: 'jwt' });
+    await root.write('auth/url/config', { jwks_url: `${node.http}/v1/shop/identity/oidc/.well-known/keys` });
+    await root.write('sys/policies/acl/url', { policy: rule('shop/kv/url', 'read') });
+    await root.write('auth/url/role/app', { ...jwtRole, token_policies: 'url' });
+    const name = await createGroup(admin, rule('identity/oidc/token/own', 'read'));
+    expect(findChain(await reportPath(root.in('shop'), 'kv/url'), name)).toBe('obtain an identity token for app?');
+  });
+
+  test("leads from SVIDs to a login that trusts the root above their parent, even after the parent's deletion", async () => {
+    const tenant = await createTenant('cert', 'pki', 'spiffe');
+    const certificate = await tenant.writeFor('data.certificate', 'pki/root/generate/internal', ca);
+    await tenant.write('sys/mounts/sub', { type: 'pki' });
+    const sub = { ...ca, common_name: 'Sub', ttl: '600h' };
+    const csr = await tenant.writeFor('data.csr', 'sub/intermediate/generate/internal', sub);
+    const signed = await tenant.writeFor('data.certificate', 'pki/root/sign-intermediate', { ...sub, csr });
+    await tenant.write('sub/intermediate/set-signed', { certificate: `${signed}\n${certificate}` });
+    await tenant.write('sub/delegations/spiffe', {
+      mount: 'spiffe',
+      common_name: 'SPIFFE',
+      max_ttl: '200h',
+      permitted_uri_domains: 'example.org',
+    });
+    await tenant.write('spiffe/config', { ...domain, parent: 'sub' });
+    await tenant.write('spiffe/role/app', { template: '/app' });
+    for (const trusted of [certificate, signed]) {
+      await tenant.write('auth/cert/certs/app', { ...reader, certificate: trusted });
+      expect.soft(await follow(tenant, 'spiffe/role/app/mintx509')).toBe('mint an SVID for app?');
+    }
+    await tenant.write('sys/mounts/unconfigured', { type: 'spiffe' });
+    await root.write(`sys/namespaces/api-lock/lock/${tenant.namespace.slice(0, -1)}`);
+    expect.soft(await reportPath(root.in('shop'))).toMatchObject({ are_chains_complete: true });
+    await root.write(`sys/namespaces/api-lock/unlock/${tenant.namespace.slice(0, -1)}`);
+    await tenant.send('DELETE', 'sys/mounts/sub');
+    expect(await follow(tenant, 'spiffe/role/app/mintx509')).toBe('mint an SVID for app?');
+  });
+
+  test('accepts a public key that has no JWK form', async () => {
+    const tenant = await createTenant('jwt');
+    const { publicKey } = generateKeyPairSync('rsa-pss', { modulusLength: 2048 });
+    await tenant.write('auth/jwt/config', {
+      jwt_validation_pubkeys: [publicKey.export({ type: 'spki', format: 'pem' })],
+    });
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
+    expect(
+      (
+        await root.call('POST', 'sys/access/principal', {
+          name: await createGroup(root, rule('a', 'read')),
+          kind: 'group',
+        })
+      ).status,
+    ).toBe(200);
+    expect(await follow(tenant, 'auth/jwt/config')).toBe('configure the auth method of app?');
+  });
+
+  test('does not lead from a mount that has a CA without its key', async () => {
+    const tenant = await createTenant('cert', 'pki');
+    const certificate = await admin.read('data.certificate', 'pki/cert/ca');
+    await tenant.write('pki/issuers/import/cert', { pem_bundle: certificate });
+    await tenant.write('auth/cert/certs/app', { ...reader, certificate });
+    expect(await follow(tenant, 'pki/issue/*')).toBeUndefined();
   });
 });
 

@@ -16,6 +16,12 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/hosts/edges.ts', from: "if (to.kind === 'host-group')", to: 'if (false)' }],
   },
   {
+    name: 'graph-ignores-spellings',
+    invariant: 'who-can/missing',
+    workloads: ['access-chains'],
+    patches: [{ module: '/reports/request-rules.ts', from: 'yield spelled;', to: 'continue;' }],
+  },
+  {
     name: 'graph-ignores-reserved-roles',
     invariant: 'who-can/false-chain',
     workloads: ['access-chains'],

@@ -13,7 +13,8 @@ const definition = { owner: 'team', runs_on: { hosts: 'web' }, env: { API: secre
 const roles = ['a', 'b', 'c'];
 const hostMintPath = 'spiffe/role/hosts-web/mintjwt';
 const requests = [
-  ...roles.map((name) => `auth/approle/role/${name}/secret-id`),
+  // A policy may spell a role's name in another case.
+  ...['a', 'B', 'C'].map((name) => `auth/approle/role/${name}/secret-id`),
   'auth/token/create/minted',
   'spiffe/role/minted/mintjwt',
   hostMintPath,
@@ -73,7 +74,7 @@ async function declareService(world: World): Promise<string> {
 
 async function logIn({ write }: World, role: string, issuer: { readonly token?: string } = {}): Promise<Response> {
   const { secret_id } = (await write<{ secret_id: string }>(`auth/approle/role/${role}/secret-id`, {}, issuer)).data;
-  return await write('auth/approle/login', { role_id: role, secret_id }, anonymous);
+  return await write('auth/approle/login', { role_id: role.toLowerCase(), secret_id }, anonymous);
 }
 
 /** Returns a token of each role, by its entity's ID. An entity may add a grant or a denial. */

@@ -2,7 +2,7 @@ import {
   declareTrustSettings,
   type EngineEdges,
   identifyIssuerUrl,
-  identifyJwk,
+  identifyKey,
 } from '@lockstep/contract/engine-edges';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { findConfig } from './config.ts';
@@ -13,10 +13,8 @@ export const edges: EngineEdges = {
     const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
     const signers = [
       ...[discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '').map(identifyIssuerUrl),
-      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).map(({ key }) =>
-        identifyJwk(key.export({ format: 'jwk' })),
-      ),
+      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) => identifyKey(key)),
     ];
-    return () => ({ signers });
+    return () => ({ signers, hasStaticKeys: publicKeys.length > 0 });
   },
 };

@@ -1,4 +1,9 @@
-import { declareTrustSettings, type EngineEdges, identifyJwk } from '@lockstep/contract/engine-edges';
+import {
+  declareTrustSettings,
+  type EngineEdges,
+  identifyFederation,
+  identifyKey,
+} from '@lockstep/contract/engine-edges';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import { findBundle, findConfig } from './config.ts';
 import { spiffeRoles } from './roles.ts';
@@ -10,11 +15,10 @@ export const edges: EngineEdges = {
     const config = findConfig(call.state);
     const bundle = config && (await findBundle(call, config));
     const signers = [
+      ...(config?.mount ? [identifyFederation(call, config.mount, config.trustDomain)] : []),
       ...(bundle?.roots ?? []).map(({ certificate }) => Buffer.from(certificate.subjectKeyId).toString('hex')),
       // Without an audience, the mount accepts no JWT-SVID.
-      ...(config?.audiences.length ? (bundle?.jwtKeys ?? []) : []).map(({ key }) =>
-        identifyJwk(key.export({ format: 'jwk' })),
-      ),
+      ...(config?.audiences.length ? (bundle?.jwtKeys ?? []) : []).flatMap(({ key }) => identifyKey(key)),
     ];
     const toId = (pattern: string): string => `${spiffeScheme}${config?.trustDomain}/${normalizePattern(pattern)}`;
     return (role) => ({ signers, spiffeIds: spiffeRoles.find(call.state, role)?.workloadIdPatterns.map(toId) ?? [] });

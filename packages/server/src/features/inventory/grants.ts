@@ -11,6 +11,7 @@ import type { Scope } from '../../request/scope.ts';
 import { findTarget, readAsServer, type Requester } from '../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../request/resolution.ts';
 import type { EdgeContext } from '../../request/access-edges.ts';
+import { rootPolicyName } from '@lockstep/policy/built-in';
 
 /** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. */
 export interface Grant {
@@ -143,7 +144,10 @@ async function readGrant(
 ): Promise<Grant | undefined> {
   const data = await readAsServer(runtime, requester, { mount, route: read, parameters: { [parameter]: name } });
   if (data === undefined) return undefined;
-  const named = policyFields.flatMap((field) => listPolicyNames(data[field]));
+  // No role or login issues a root token.
+  const named = policyFields
+    .flatMap((field) => listPolicyNames(data[field]))
+    .filter((policy) => policy !== rootPolicyName);
   const templates = named.filter((policy) => policy.includes('{{'));
   return {
     // GitHub's default user stands for every user.

@@ -47,7 +47,7 @@ export const engineRequestEdges: EdgeSupplier = {
   listTo: (context, to) => {
     if (to.kind === 'role') return iterateRoleEdges(context, to);
     if (to.kind === 'entity') return iterateEntityEdges(context, to);
-    if (to.kind === 'group') return listGroupEdges(context, to);
+    if (to.kind === 'group') return iterateGroupEdges(context, to);
     return to.kind === 'namespace' ? iterateAdministrationEdges(context, to) : [];
   },
 };
@@ -101,15 +101,22 @@ async function readAliasChoosers({ readOnce }: EdgeContext, scope: Scope): Promi
   );
 }
 
-function listGroupEdges({ runtime }: EdgeContext, to: AccessNode): readonly AccessEdge[] {
-  const name = readGroup(getScanState(runtime, to.scope.mounts.identity), to.name)?.name;
+async function* iterateGroupEdges(context: EdgeContext, to: AccessNode): AsyncGenerator<AccessEdge> {
+  const state = getScanState(context.runtime, to.scope.mounts.identity);
+  const { name, aliasId = '' } = readGroup(state, to.name) ?? {};
+  // The credentials that an auth method accepts name the external groups of their holder.
+  const alias = aliasId === '' ? undefined : readAlias(state, aliasId);
+  const mount = alias && (await context.readOnce(readMounts, to.scope)).get(alias.mountAccessor);
+  if (mount !== undefined) yield* iterateTrustEdges(context, mount, '', to);
+  for (const setting of mount?.engine.inventory?.edges?.trustSettings ?? [])
+    yield buildRequestEdge(setting, to, mount?.view.path);
   const request = {
     kind: 'can-redefine',
     action: 'add members to',
     condition: 'it has an entity that can join the group',
     fields: ['member_entity_ids', 'member_group_ids'],
   } as const;
-  return [`/name/${name}`, `/id/${to.name}`, ''].map((path) =>
+  yield* [`/name/${name}`, `/id/${to.name}`, ''].map((path) =>
     buildRequestEdge({ ...request, path }, to, 'identity/group'),
   );
 }

@@ -18,6 +18,8 @@ import { type Grant, readRoleIndex } from '../grants.ts';
 const issuerUnitsMax = 200_000;
 /** Reading a mount's keys costs about as much as this many SPIFFE IDs. */
 const unitsPerMount = 40;
+/** Maximum number of key versions that one graph reads in a namespace. Further ones are reported as unknown. */
+const signingKeysMax = 20_000;
 
 interface Issuer extends Issuance {
   readonly scope: Scope;
@@ -39,7 +41,8 @@ export async function* iterateTrustEdges(
   if (trust === undefined || trust.signers.length === 0) return;
   const accepted = isAlias && login.startsWith('spiffe://') ? [login] : trust.spiffeIds;
   const issuers = await context.readOnce(readIssuers, context.top);
-  for (const issuer of new Set(trust.signers.flatMap((signer) => issuers.get(signer) ?? []))) {
+  const keys = trust.hasStaticKeys ? await context.readOnce(readSigningKeys, to.scope) : undefined;
+  for (const issuer of new Set(trust.signers.flatMap((id) => [issuers.get(id) ?? [], keys?.get(id) ?? []].flat()))) {
     await context.pace();
     const ids = (await selectIds(context, issuer, accepted))?.filter(
       (id) => !isOtherService(context, issuer.scope, id, { mount: mount.view, name: isAlias ? undefined : login.name }),
@@ -113,13 +116,15 @@ async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyM
     );
     if (findTrust === undefined) continue;
     const signers = new Set<string>();
+    let hasStaticKeys = false;
     for (const { name, path } of byMount.get(view.id) ?? []) {
       await context.pace();
       const trust = findTrust(name);
       trusts.set(path, trust);
+      hasStaticKeys ||= trust.hasStaticKeys === true;
       for (const signer of trust.signers) signers.add(signer);
     }
-    trusts.set(view.path, { signers: [...signers] });
+    trusts.set(view.path, { signers: [...signers], hasStaticKeys });
   }
   return trusts;
 }
@@ -141,11 +146,32 @@ async function readIssuers(context: EdgeContext, top: Scope): Promise<ReadonlyMa
         return bySigner;
       }
       for (const issuance of await list(createRequesterCall(runtime, context.requester, view))) {
-        const issuer = { ...issuance, scope, mountPath: path };
         units += issuance.spiffeIds?.length ?? 0;
-        for (const id of new Set(issuer.signers))
-          if (bySigner.get(id)?.push(issuer) === undefined) bySigner.set(id, [issuer]);
+        addIssuer(bySigner, { ...issuance, scope, mountPath: path });
       }
     }
   return bySigner;
+}
+
+async function readSigningKeys(context: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, readonly Issuer[]>> {
+  const { runtime } = context;
+  const bySigner = new Map<string, Issuer[]>();
+  let count = 0;
+  for (const { path, engine } of listMountedEngines(runtime, scope)) {
+    const iterate = engine.inventory?.edges?.iterateSigningKeys;
+    const view = iterate && resolveMount(runtime, scope, 'read', path)?.view;
+    if (iterate === undefined || view === undefined) continue;
+    for await (const issuance of iterate(createRequesterCall(runtime, context.requester, view))) {
+      await context.pace();
+      if (++count > signingKeysMax) break;
+      addIssuer(bySigner, { ...issuance, scope, mountPath: path });
+    }
+    if (count > signingKeysMax) context.unknownPaths.push({ kind: 'path', scope, name: path });
+  }
+  return bySigner;
+}
+
+function addIssuer(bySigner: Map<string, Issuer[]>, issuer: Issuer): void {
+  for (const id of new Set(issuer.signers))
+    if (bySigner.get(id)?.push(issuer) === undefined) bySigner.set(id, [issuer]);
 }

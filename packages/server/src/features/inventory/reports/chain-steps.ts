@@ -14,8 +14,8 @@ import { isEntityContained } from '../holder.ts';
 import type { ReportContext } from './context.ts';
 import { chainChecksMax, chainSearchMsMax } from './limits.ts';
 import { referToEntity, referToGroup, referToRole } from './references.ts';
-import { findAllowedRequest, type RequestEdge } from './request-rules.ts';
-import { type Access, readRoles } from './subjects.ts';
+import { type AllowedRequest, findAllowedRequest, type RequestEdge } from './request-rules.ts';
+import { type Access, readRoles, resolveAccess } from './subjects.ts';
 
 /** A visible role, entity, group or namespace, with the requests that lead to it. */
 export interface ChainTarget {
@@ -91,7 +91,8 @@ export async function takeStep(
     hostRole !== undefined && sender.role?.path === hostRole && sender.role.mount.namespace === node.scope.id;
   const runs = isHost && edge.from.name.includes(`/role/${sender.role?.name}/`);
   const kind = runs ? 'runs' : edge.request.kind;
-  const allowed = findAllowedRequest(context, sender.access, { ...edge, kind });
+  const allowed =
+    findAllowedRequest(context, sender.access, { ...edge, kind }) ?? (await findChildRequest(context, sender, edge));
   if (allowed === undefined) return undefined;
   const entityId = inheritsEntity(target) ? sender.entityId : (edge.entityId ?? target.entityId);
   const conditions = [
@@ -113,6 +114,43 @@ export async function takeStep(
     entityId,
     step: { kind, action: runs ? 'run' : edge.request.action, ...request, to: target.reference, conditions },
   };
+}
+
+export const childTokenCondition = 'its token can create tokens with a choice of policies';
+
+/** A token can create one with fewer policies, or an orphan without its entity, and so lose a rule that overrides a grant. */
+export function* iterateChildTokens(
+  { current, visibility }: ReportContext,
+  {
+    access: {
+      grants: [home],
+      tokenPolicies = [],
+      scope,
+    },
+    entityId,
+  }: Pick<Sender, 'access' | 'entityId'>,
+): Generator<{ readonly path: string; readonly policy: string; readonly access: Access }> {
+  for (const path of ['auth/token/create', 'auth/token/create-orphan']) {
+    if (home?.acl.capabilities(path).includes('update') !== true || !visibility.showsPath(home.scope, path)) continue;
+    for (const policy of tokenPolicies) {
+      const subject = { scope: home.scope, entityId: path.endsWith('orphan') ? '' : entityId, policies: [policy] };
+      const access = resolveAccess(current, subject, scope);
+      if (access !== undefined) yield { path, policy, access };
+    }
+  }
+}
+
+async function findChildRequest(
+  context: ReportContext,
+  sender: Sender,
+  edge: RequestEdge,
+): Promise<AllowedRequest | undefined> {
+  for (const { access } of iterateChildTokens(context, sender)) {
+    await context.pace();
+    const allowed = findAllowedRequest(context, access, edge);
+    if (allowed !== undefined) return { ...allowed, conditions: [...allowed.conditions, childTokenCondition] };
+  }
+  return undefined;
 }
 
 /** Reports whether a target's tokens have the entity of their creator. */

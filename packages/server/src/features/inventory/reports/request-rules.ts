@@ -5,7 +5,7 @@ import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { canPatternsOverlap, getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { getEffectiveCapabilities, listEquivalentPathRules } from '@lockstep/policy/policy-path';
 import { readPolicy } from '@lockstep/policy/read-policy';
-import { parsePathPattern, type PathPattern, type Permissions, type Rule } from '@lockstep/policy/rule';
+import { matchesPath, parsePathPattern, type PathPattern, type Permissions, type Rule } from '@lockstep/policy/rule';
 import type { AccessEdge, EdgeContext } from '../../../request/access-edges.ts';
 import { findTarget } from '../../../request/nested-requests.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
@@ -43,7 +43,7 @@ export function findAllowedRequest(
       .filter((rule) => mayAllow(rule, edge.request) && canPatternsOverlap(rule.pattern, full))
       .map(({ pattern }) => intersect(full, pattern).slice(prefix.length));
   });
-  for (const path of new Set([intersect(wanted, wanted), ...samples])) {
+  for (const path of iterateSpellings(context, access, new Set([intersect(wanted, wanted), ...samples]))) {
     const conditions =
       context.visibility.showsPath(access.scope, path) || edge.kind === 'runs'
         ? checkRequest(context, access, edge, path)
@@ -51,6 +51,28 @@ export function findAllowedRequest(
     if (conditions !== undefined) return { path, conditions };
   }
   return undefined;
+}
+
+/** Yields the paths, and then each other spelling that a rule grants and the route accepts, such as `role/Web` for `role/web`. */
+function* iterateSpellings({ runtime }: ReportContext, access: Access, paths: ReadonlySet<string>): Generator<string> {
+  yield* paths;
+  const [path = ''] = paths;
+  const canonicalize = (one: string): string | undefined => canonicalizePath(runtime, access.scope, one).canonicalPath;
+  for (const layer of access.grants) {
+    const prefix = getLayerPrefix(access, layer);
+    for (const { pattern } of listRulesBelow(access, layer, path.slice(0, path.indexOf('/') + 1))) {
+      if (!matchesPath(toLowerCase(pattern), (prefix + path).toLowerCase())) continue;
+      const given = pattern.stem.split('/').map((segment) => (segment === '+' ? '' : segment));
+      const segments = (prefix + path).split('/').map((one, at) => (given[at] ?? '') + one.slice(given[at]?.length));
+      const spelled = segments.join('/').slice(prefix.length);
+      if (spelled !== path && canonicalize(spelled) === path.toLowerCase()) yield spelled;
+    }
+  }
+}
+
+function toLowerCase(pattern: PathPattern): PathPattern {
+  const text = pattern.text.toLowerCase();
+  return text === pattern.text ? pattern : parsePathPattern(text);
 }
 
 /** Fills the wildcards of `wanted` with the segments of an overlapping rule. */
@@ -140,7 +162,7 @@ export async function listAllowingPolicies(
       for (const { key, rule, pattern, isPlain } of rules ?? []) {
         if (found.get(key) === true || !mayAllow(rule, request)) continue;
         await context.pace();
-        if (canPatternsOverlap(pattern, wanted)) found.set(key, isPlain);
+        if (canPatternsOverlap(toLowerCase(pattern), toLowerCase(wanted))) found.set(key, isPlain);
       }
   }
   return found;

@@ -20,6 +20,7 @@ import { type Access, resolveAccess } from './subjects.ts';
 import { hasConstraints } from '@lockstep/service/allows-need';
 import { type ChainEnd, findChains } from './chains.ts';
 import { isReserved } from './request-rules.ts';
+import { childTokenCondition, iterateChildTokens } from './chain-steps.ts';
 
 /** Lists the principals that can use a path, or any path below it if it ends in a slash. */
 export async function findWhoCan(
@@ -67,34 +68,20 @@ function listChainEnds(
   return [...(capabilities.length > 0 ? [own] : []), ...listChildTokens(context, holder, target, own)];
 }
 
-/** A token can create one with fewer policies, or an orphan without its entity, and so lose a rule that overrides a grant. */
 function listChildTokens(
   context: ReportContext,
   { access }: VisibleHolder,
   target: AclRequestPath,
   own: ChainEnd,
 ): readonly ChainEnd[] {
-  const { subject } = own.candidate;
-  const { scope, policies } = subject;
-  const home = access.grants[0]?.acl;
-  const paths = ['auth/token/create', 'auth/token/create-orphan'].filter((path) =>
-    home?.capabilities(path).includes('update'),
-  );
-  return paths.flatMap((path) =>
-    policies.flatMap((name) => {
-      const entityId = path.endsWith('orphan') ? '' : subject.entityId;
-      const child = resolveAccess(context.current, { scope, entityId, policies: [name] }, access.scope);
-      const capabilities = child === undefined ? [] : evaluate(context, { access: child }, target).capabilities;
-      const to = context.visibility.showsPath(scope, path) ? referToPolicy(context, scope, name) : null;
-      if (to === null || capabilities.every((one) => own.capabilities.includes(one))) return [];
-      const step = { kind: 'can-issue', action: 'create a token with only', namespace: scope.path, path, to } as const;
-      return {
-        ...own,
-        capabilities,
-        steps: [{ ...step, conditions: ['its token can create tokens with a choice of policies'] }],
-      };
-    }),
-  );
+  const { scope, entityId } = own.candidate.subject;
+  return [...iterateChildTokens(context, { access, entityId })].flatMap(({ path, policy, access: child }) => {
+    const { capabilities } = evaluate(context, { access: child }, target);
+    const to = referToPolicy(context, scope, policy);
+    if (to === null || capabilities.every((one) => own.capabilities.includes(one))) return [];
+    const step = { kind: 'can-issue', action: 'create a token with only', namespace: scope.path, path, to } as const;
+    return { ...own, capabilities, steps: [{ ...step, conditions: [childTokenCondition] }] };
+  });
 }
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
