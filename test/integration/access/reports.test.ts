@@ -413,6 +413,14 @@ test('the uses of a KV mount follow its upgrade to version 2', async () => {
   expect([await countUses('key'), await countUses('idle')]).toEqual([2, 1]);
 });
 
+test('a read of its subkeys uses a secret', async () => {
+  const api = await root.createChild('subkeys');
+  await api.write('kv/data/form', { data: { field: 'value' } });
+  await api.read('kv/subkeys/form');
+  const { impacted } = await api.reportImpact({ operation: 'delete', path: 'kv/metadata/form' });
+  expect(impacted.items).toMatchObject([{ path: 'kv/subkeys/form' }]);
+});
+
 test('a young record does not show that an imported secret is unused', async () => {
   const api = await root.createChild('imported');
   const time = '2020-01-01T00:00:00Z';

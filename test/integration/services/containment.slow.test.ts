@@ -270,6 +270,22 @@ describe.concurrent('a service that keeps running', () => {
     });
   });
 
+  test('loses its identity tokens once the owner record is deleted', async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await ann.write(path, stolen);
+    const service = await logInAsThief(admin);
+    await admin.write('identity/oidc/key/app', { algorithm: 'ES256', allowed_client_ids: '*' });
+    await admin.write('identity/oidc/role/app', { key: 'app' });
+    await admin.write('sys/policy/default', { policy: 'path "identity/oidc/token/app" { capabilities = ["read"] }' });
+    const token = String(await service.read('data.token', 'identity/oidc/token/app'));
+    const isActive = () => operator.with({ token: admin.token }).ask('identity/oidc/introspect', { token }, 'active');
+    await operator.contain('ann');
+    expect(await isActive()).toBe(true);
+    await admin.send('DELETE', 'sys/service-owners/shop');
+    expect(await isActive()).toBe(false);
+  });
+
   test('has its reads listed if an owner record interrupts its suspension', async () => {
     const { admin, ann, operator } = await createShop();
     await ann.write(path, stolen);

@@ -80,10 +80,12 @@ test('status and doctor report a containment until nothing remains, also after i
 });
 
 test('status exits with 3 until incomplete evidence is accepted', async () => {
-  // The uses of a deleted child of a token without an entity cannot be attributed.
-  await cluster.write('sys/policies/acl/parent', { policy: 'path "auth/token/create" { capabilities = ["update"] }' });
-  const token = await succeed('token create -policy=parent -field=token');
-  await succeed('token create', undefined, token);
+  // The uses of a deleted mount cannot be listed.
+  await cluster.write('sys/mounts/gone', { type: 'kv' });
+  await cluster.write('sys/policies/acl/gone', { policy: 'path "gone/key" { capabilities = ["create"] }' });
+  const token = await succeed('token create -policy=gone -field=token');
+  await succeed('write gone/key value=a', undefined, token);
+  await cluster.node.data('DELETE', 'sys/mounts/gone');
   expect(await succeed(`contain ${token}`)).not.toContain(token);
   const out = expect.stringMatching(/^.*the evidence is incomplete/);
   expect(await cluster.lockstep(`contain status ${token}`)).toMatchObject({ code: 3, out });
