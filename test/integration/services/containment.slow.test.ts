@@ -9,6 +9,7 @@ import { Client, listPaths } from '../containment/fleet.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, readCheck } from './diagnosis.fixture.ts';
 import { job, logInAsJob, logInOnHost, manageServices, prepareNamespace, reportBundles, rule } from './team.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
@@ -254,7 +255,8 @@ describe.concurrent('a service that keeps running', () => {
     test('is not listed as contained before its reads are listed', async () => {
       const { admin, operator, principal } = await containAuthor();
       await admin.write(changedPath, change);
-      await expect.poll(() => admin.read('data.containments.0.state', 'sys/containment')).toBe('contained');
+      const readState = () => admin.read('data.containments.0.state', 'sys/containment');
+      await waitUntil(async () => (await readState()) === 'contained', 'the end of the scans');
       expect(listPaths((await operator.readStatus(principal)).replace)).toContain(secret);
     });
 

@@ -16,6 +16,7 @@ import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 import { AccessGraph } from '../graph/access-graph.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
+import { createRequesterCall } from '../../../request/nested-requests.ts';
 
 export interface ReportDependencies {
   readonly runtime: Runtime;
@@ -83,7 +84,7 @@ async function buildInTurn(
 export function createJobContext(runtime: Runtime, job: Pick<Call, 'now' | 'signal'>, scope: Scope): ReportContext {
   const mount = resolveMount(runtime, scope, 'read', 'identity/entity');
   assert(mount !== undefined, 'every namespace has an identity store');
-  const call = runtime.createInternalCall(mount.view, job.now, job.signal);
+  const call = createRequesterCall(runtime, { job }, mount.view);
   const graph = new AccessGraph(runtime, { job }, undefined, scope);
   return {
     runtime,
