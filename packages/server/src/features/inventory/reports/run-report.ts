@@ -6,7 +6,6 @@ import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/wor
 import { requestDeadlineMs } from '../../../limits.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
-import { createRequesterCall } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope, getTenantId, type Scope } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../../background/query-queue.ts';
