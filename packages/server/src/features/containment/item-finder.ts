@@ -12,6 +12,7 @@ import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts';
+import { resolveKvPath } from '../../request/kv-path.ts';
 import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
@@ -160,6 +161,16 @@ class ItemFinder {
     return this.#items.has(id) || readItem(getStore(runtime), tally.containment.key, id) !== undefined;
   }
 
+  /** A use's time is exact only to an hour, but a secret's current version can show that a write preceded the contained token. */
+  #isEarlierWrite({ scope, path, capability, lastMs, isMerged, isForwarded }: Use): boolean {
+    const { runtime, call } = this.#search;
+    if (this.#caller === undefined || this.#rollbackMs > 0 || lastMs >= this.#fromMs) return false;
+    if (isMerged || isForwarded || !['create', 'update', 'patch'].includes(capability)) return false;
+    const { apiPath, secret } = resolveKvPath(runtime, scope, path);
+    const summary = secret?.catalog.findSummary(getScanState(runtime, secret.mount.id), secret.name, call.now);
+    return apiPath === path && summary?.author !== undefined && summary.version > 0 && summary.writtenMs < this.#fromMs;
+  }
+
   /** Adds the uses that no link leads to. Returns true if one has read a secret that was written after the block. */
   async #addServiceUses(linked: readonly UseCaller[]): Promise<boolean> {
     let hasReadReplacement = false;
@@ -285,7 +296,7 @@ class ItemFinder {
     if (exposed === undefined) return;
     if (exposed !== 'review' && mount !== undefined)
       return this.#addExposure({ ...exposed, scope, mount, path }, { isCertain, lastUsedMs }, use);
-    if (this.#isListedService(use)) return;
+    if (this.#isListedService(use) || this.#isEarlierWrite(use)) return;
     const change = {
       kind: 'change',
       path: isMerged ? `${path}*` : path,
