@@ -1,11 +1,17 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
-import type { AccessChain, PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
+import type {
+  AccessChain,
+  ImpactReport,
+  PathReport,
+  PrincipalReport,
+  UnusedReport,
+} from '@lockstep/contract/access-reports';
 import { mountableEngines } from '@lockstep/server/apply/mount-engines';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { enrollHost } from '../services/diagnosis.fixture.ts';
+import { enrollHost, readCheck } from '../services/diagnosis.fixture.ts';
 import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from '../services/team.fixture.ts';
 
 const secret = 'secret/data/shop/orders';
@@ -370,4 +376,36 @@ test("tighten keeps a service's needs in its owner's policy, and refuses a deriv
   await admin.write('sys/policies/acl/shop', { policy });
   await owner.write('sys/services/shop-orders', definition);
   await expect(admin.send('GET', 'sys/access/tighten?policy=hosts-web')).rejects.toThrow('derived from the host group');
+});
+
+describe('an impact report', () => {
+  const listImpacted = async (path: string, fields: object) => {
+    const { data } = await admin.write('sys/access/impact', { changes: [{ operation: 'write', path, fields }] });
+    return (data as ImpactReport).impacted.items;
+  };
+
+  test('names each host, and omits a removed one', async () => {
+    await logInOnHost(await enrollHost(admin, 'web-3', []), 'web', 'shop-orders');
+    await admin.write('sys/hosts/groups/web/remove', { name: 'web-3' });
+    const uses = await listImpacted('sys/remount', { from: 'spiffe', to: 'moved' });
+    const mints = uses.filter(({ path }) => path === 'spiffe/role/hosts-web/mintjwt');
+    expect(mints.map(({ caller }) => caller.name)).toEqual(['host-web-1']);
+  });
+
+  test('omits the requests that a lower max_lease_ttl cannot affect', async () => {
+    await admin.send('GET', 'pki/roles/web');
+    await admin.write('pki/issue/web', { common_name: 'orders.example.com' });
+    const uses = await listImpacted('sys/mounts/pki/tune', { max_lease_ttl: '1m' });
+    expect(uses.map(({ path }) => path)).toContain('pki/issue/web');
+    expect(uses.filter(({ capability }) => capability === 'read')).toEqual([]);
+  });
+});
+
+test('a check names a missing mount as the next step', async () => {
+  await admin.write('sys/mounts/gone', { type: 'kv' });
+  await createTeam(admin, 'gone', rule('gone/*', 'read'));
+  await admin.write('sys/services/gone', { owner: 'gone', runs_on: { hosts: 'gone' }, env: { A: 'gone/a' } });
+  await admin.send('DELETE', 'sys/mounts/gone');
+  const { steps } = await readCheck(admin, 'gone');
+  expect(steps.find(({ kind }) => kind === 'derived')?.next_step).toContain('enable the mount');
 });

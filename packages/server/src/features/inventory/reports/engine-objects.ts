@@ -30,6 +30,13 @@ export function listConsumedObjects({ runtime }: ReportContext, use: UsedPath): 
   );
 }
 
+/** Reports whether a use may have obtained something with a TTL. Only a harmless route that uses and issues nothing cannot. */
+export function mayIssue({ runtime }: ReportContext, use: UsedPath): boolean {
+  return listUsedRoutes(runtime, use).some(
+    ({ route }) => route.exposes !== 'nothing' || route.issues !== undefined || route.uses !== undefined,
+  );
+}
+
 /** Returns the API path of the first object that a read or write of a path consumes by name. */
 export function findConsumedObject(context: ReportContext, scope: Scope, path: string): string | undefined {
   return (['read', 'update'] as const)

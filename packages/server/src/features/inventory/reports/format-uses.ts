@@ -69,7 +69,9 @@ function formatCaller(context: ReportContext, caller: Caller): ReportedCaller {
   const [entity, role] = [referToEntity(context, scope, entityId), referToRole(context, scope, caller.role)];
   const logins = listLogins(context, scope, readEntity(runtime.state(scope.mounts.identity), entityId));
   const entityName = entity?.name === entityId ? undefined : (entity?.login_name ?? entity?.name);
-  const name = logins.find(({ mountId }) => mountId === loginMount)?.name ?? entityName;
+  // The hosts of a group share its login name.
+  const isHost = role?.derived_from?.kind === 'host group';
+  const name = isHost ? entityName : (logins.find(({ mountId }) => mountId === loginMount)?.name ?? entityName);
   const mount = readMountTable(runtime.state(scope.mounts.system)).byId.get(loginMount);
   return {
     id: caller.id,

@@ -8,7 +8,9 @@ import { AclCache } from '../../../request/caller-acl.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import { identifyCaller } from '../../../request/inventory/identify-caller.ts';
 import { listDescendants, listRelatives, type ReportBody, type ReportContext } from './context.ts';
-import { listFolders, listConsumedObjects } from './engine-objects.ts';
+import { hasEnded } from './dependents.ts';
+import { findDerivationSource } from './derivation.ts';
+import { listFolders, listConsumedObjects, mayIssue } from './engine-objects.ts';
 import { findLoss, type Loss } from './evaluate-use.ts';
 import { formatUse, isCallerVisible, isUseVisible } from './format-uses.ts';
 import { PageCollector } from './pages.ts';
@@ -53,9 +55,11 @@ export async function reportImpact(
   );
   const callerIds = new Set<string>();
   const mayHaveTokens = createTokenTest(context);
-  const add = (use: Use, verdict: Verdict | undefined, hasTokens: boolean): void => {
+  const ended = new Map<string, boolean>();
+  const add = async (use: Use, verdict: Verdict | undefined, hasTokens: boolean): Promise<void> => {
     if (verdict === undefined || !isUseVisible(context, use) || isOwnInspection(context, plan, use)) return;
-    if (isContained(context, use)) return;
+    if (!ended.has(use.caller.id)) ended.set(use.caller.id, await isFormerHost(context, use.caller));
+    if (isContained(context, use) || ended.get(use.caller.id) === true) return;
     found.add({ outcome: verdict.outcome, reason: verdict.reason, use, hasTokens });
     callerIds.add(use.caller.id);
   };
@@ -63,13 +67,13 @@ export async function reportImpact(
   for await (const caller of iterateAffectedCallers(context, last)) {
     const hasTokens = await mayHaveTokens(caller);
     const judge = createJudge(context, last, caller, hasTokens);
-    for await (const use of iterateCallerUses(context, caller)) add(use, judge(use), hasTokens);
+    for await (const use of iterateCallerUses(context, caller)) await add(use, judge(use), hasTokens);
     judged.add(caller.id);
   }
   for await (const use of iterateAffectedUses(context, plan)) {
     const { id, isRoleDeleted } = use.caller;
     if (judged.has(id) || (isRoleDeleted && !(await mayHaveTokens(use.caller)))) continue;
-    add(use, pickWorst(undefined, listPathEffects(context, last, use), 'denied'), true);
+    await add(use, pickWorst(undefined, listPathEffects(context, last, use), 'denied'), true);
   }
   const { items, total } = found.toPage();
   const impacted = await mapYielding(items, async (finding) => {
@@ -83,6 +87,12 @@ export async function reportImpact(
     dependents,
     unevaluated: plan.unevaluated,
   };
+}
+
+/** Reports whether a caller is a removed host, or a service on one. Only a derived role causes a read of the graph. */
+async function isFormerHost(context: ReportContext, caller: Caller): Promise<boolean> {
+  const source = caller.role && findDerivationSource(context, caller.scope, caller.role.path);
+  return source !== undefined && (await hasEnded(context, caller));
 }
 
 function createStage({ plan, acls }: Pick<Stage, 'plan' | 'acls'>, step: number): Stage {
@@ -253,7 +263,9 @@ function listPathEffects(context: ReportContext, stage: Stage, use: Use): readon
   const consumed = isMissing || objects.size === 0 ? [] : listConsumedObjects(context, use);
   const effects = consumed.map((object) => objects.get(scope.path + object));
   return listApplied(stage, [
-    ...[...scope.ancestors, scope.id, use.mount ?? ''].map((id) => removed.get(id)),
+    ...[...scope.ancestors, scope.id, use.mount ?? '']
+      .map((id) => removed.get(id))
+      .filter((effect) => effect?.isIssuanceOnly !== true || mayIssue(context, use)),
     ...effects.filter((effect) => (use.revision?.version ?? 0) <= (effect?.version ?? Infinity)),
     findWriteEffect(stage, use),
   ]);

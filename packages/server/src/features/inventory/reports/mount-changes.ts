@@ -8,9 +8,10 @@ import type { ResolvedMount } from '../../../request/resolution.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import { listDescendants, type ReportContext } from './context.ts';
 import { hasAcmeClients, listObjectTypes } from './engine-objects.ts';
-import type { Loss } from './evaluate-use.ts';
-import { addEffect, type Plan, type RoutedChange } from './plan.ts';
+import { addEffect, type Effect, type Plan, type RoutedChange } from './plan.ts';
 import { throwUnevaluated } from './simulate-change.ts';
+
+type MountLoss = Omit<Effect, 'change'>;
 
 export const unknownAcmeClients = 'the requests of ACME clients are not recorded';
 
@@ -21,7 +22,7 @@ export async function addMountChange(context: ReportContext, plan: Plan, change:
   const child = descendByPath(runtime, scope, folder);
   const mount = resolveMount(runtime, scope, 'read', folder);
   const record = readMountTable(runtime.state(scope.mounts.system)).byPath.get(folder);
-  const add = (id: string, loss: Loss): void => {
+  const add = (id: string, loss: MountLoss): void => {
     addEffect(plan.removed, id, { ...loss, change: index, keepsData: operation === 'write' });
     plan.paths.set(scope.path + folder, child);
   };
@@ -52,7 +53,11 @@ function getChangedFolder({ match: { route, parameters }, fields }: RoutedChange
   return toFolder(`${route.path.includes('auth/') ? 'auth' : ''}/${parameters['path'] ?? parameters['name']}`);
 }
 
-function findWriteLoss({ match, fields }: RoutedChange, record: MountRecord, mount: ResolvedMount): Loss | undefined {
+function findWriteLoss(
+  { match, fields }: RoutedChange,
+  record: MountRecord,
+  mount: ResolvedMount,
+): MountLoss | undefined {
   if (match.route.changes !== 'mount-path')
     return findTuneLoss({ ...fields, ...getObjectField(fields, 'config') }, record, mount);
   const to = toFolder(fields['to']);
@@ -61,7 +66,11 @@ function findWriteLoss({ match, fields }: RoutedChange, record: MountRecord, mou
   return { isCertain: !isReturn, reason: `${record.path} moves ${isReturn ? 'back ' : ''}to ${to}` };
 }
 
-function findTuneLoss(settings: JsonObject, record: MountRecord, { engine, view }: ResolvedMount): Loss | undefined {
+function findTuneLoss(
+  settings: JsonObject,
+  record: MountRecord,
+  { engine, view }: ResolvedMount,
+): MountLoss | undefined {
   const { options, token_type: tokenType, max_lease_ttl: maxTtl } = settings;
   if (engine.kind === 'kv-v1' && optionsField.parse('options', options ?? {})['version'] === '2')
     return { isCertain: true, reason: `version 2 changes the paths of ${view.path}` };
@@ -69,7 +78,11 @@ function findTuneLoss(settings: JsonObject, record: MountRecord, { engine, view 
     return { isCertain: false, reason: 'batch tokens cannot be renewed, and some roles refuse them' };
   const hasRoles = listObjectTypes({ engine }).some(({ kind }) => kind === 'engine-role');
   if (hasRoles && (tryParseDuration(maxTtl) || Infinity) < view.maxLeaseTtlSeconds)
-    return { isCertain: false, reason: 'max_lease_ttl decreases, and requested TTLs are not recorded' };
+    return {
+      isCertain: false,
+      isIssuanceOnly: true,
+      reason: 'max_lease_ttl decreases, and requested TTLs are not recorded',
+    };
   if (record.plugin !== undefined && pluginSettings.some((name) => name in settings))
     throwUnevaluated('the plugin decides the effect of this change');
   return undefined;

@@ -15,6 +15,8 @@ export interface Effect extends Loss {
   readonly version?: number;
   /** True if a mount is moved or tuned, and so keeps its data. */
   readonly keepsData?: boolean;
+  /** True if the effect is limited to the requests that obtain a credential. */
+  readonly isIssuanceOnly?: boolean;
 }
 
 /** A change to the policies that a role gives. */
@@ -56,7 +58,8 @@ export interface RoutedChange extends Change {
   readonly match: RouteMatch<EngineRoute>;
 }
 
-/** Records an effect, unless the key has a certain one. */
+/** Records an effect, unless the key has a certain or a broader one. */
 export function addEffect(effects: Map<string, Effect>, key: string, effect: Effect): void {
-  if (effects.get(key)?.isCertain !== true) effects.set(key, effect);
+  const known = effects.get(key);
+  if (known === undefined || !(known.isCertain || effect.isIssuanceOnly === true)) effects.set(key, effect);
 }

@@ -84,14 +84,18 @@ function checkOwner({ runtime, scope, service }: ServiceContext, drift: readonly
   return findings.map((finding) => ({ kind: 'owner', subject: service.definition.owner, ...finding }));
 }
 
-function checkDerived({ service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
+const restoreMount = 'an operator must enable the mount or move it back, or the definition must change';
+
+function checkDerived({ service, needs }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
   const edited = drift.filter(({ kind }) => kind === 'derived');
   if (edited.length === 0)
     return [{ kind: 'derived', subject: service.name, ...pass('the policies and roles match the definition') }];
+  // A definition cannot be applied while one of its needs has no mount.
+  const nextStep = needs.some((need) => need instanceof ServiceError) ? restoreMount : restoreDerived;
   return edited.map(({ subject, message }) => ({
     kind: 'derived',
     subject,
-    ...fail(message, restoreDerived),
+    ...fail(message, nextStep),
   }));
 }
 
@@ -121,7 +125,7 @@ function describeUnresolvedNeed({ service }: ServiceContext, { keyPath, message 
   return {
     kind: 'secret',
     subject,
-    ...fail(message, 'an operator must enable the mount, or the definition must change'),
+    ...fail(message, restoreMount),
   };
 }
 
