@@ -82,6 +82,8 @@ describe('access', () => {
     const out = await succeed('access mia');
     expect(out).toContain('Can do (1)');
     expect(out).toMatch(/^The default policy adds \d+ rules/m);
+    expect((await lockstep('access -limit=12 mia')).err).toBe('');
+    expect((await lockstep('access -limit=12 -format=json mia')).err).toContain('Some lists are shortened');
     expect(await succeed('access -kind=policy default')).toContain('cubbyhole/*');
   });
 

@@ -129,20 +129,21 @@ export function formatPrincipalReport(report: PrincipalReport): string {
   ].join('');
 }
 
-/** Only counts the rules of `default`, which nearly everyone has. The server lists them last. */
-function formatRules({ principal, can }: PrincipalReport): string {
+/** Returns the rules that a table shows. It omits those of `default`, which nearly everyone has, and which the server lists last. */
+export function selectShownRules({ principal, can }: PrincipalReport): PrincipalReport['can'] {
   const items = can.items.filter(({ policy }) => principal.kind === 'policy' || policy.name !== 'default');
-  const omitted = items.length < can.items.length ? can.total - items.length : 0;
-  const table = formatSection(
-    'Can do',
-    { items, total: can.total - omitted },
-    {
-      Rule: ({ policy, rule }) => policy.namespace + rule,
-      Capabilities: ({ capabilities }) => capabilities.join(','),
-      Policy: ({ policy }) => formatName(policy),
-      'Depends on': ({ conditions }) => conditions.join(','),
-    },
-  );
+  return { items, total: items.length < can.items.length ? items.length : can.total };
+}
+
+function formatRules(report: PrincipalReport): string {
+  const shown = selectShownRules(report);
+  const omitted = report.can.total - shown.total;
+  const table = formatSection('Can do', shown, {
+    Rule: ({ policy, rule }) => policy.namespace + rule,
+    Capabilities: ({ capabilities }) => capabilities.join(','),
+    Policy: ({ policy }) => formatName(policy),
+    'Depends on': ({ conditions }) => conditions.join(','),
+  });
   if (omitted === 0) return table;
   return `${table}\nThe default policy adds ${formatCount(omitted, 'rule')}. See lockstep access -kind=policy default.\n`;
 }

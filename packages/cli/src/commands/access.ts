@@ -7,6 +7,7 @@ import {
   formatPrincipalReport,
   formatTightenNotes,
   formatUnusedReport,
+  selectShownRules,
 } from '../access/format-reports.ts';
 import { readReport } from '../access/read-report.ts';
 import {
@@ -54,7 +55,9 @@ function show(connect: SessionFactory): Command {
       const session = connect(self);
       const name = await readNameArgument(session.terminal, argument);
       const report = await readAccessReport<LookupReport>(session, 'lookup', { name }, options);
-      printReport(session, report, report.kind === 'path' ? formatPathReport(report) : formatPrincipalReport(report));
+      if (report.kind === 'path') return printReport(session, report, formatPathReport(report));
+      const can = session.format === 'json' ? report.can : selectShownRules(report);
+      printReport(session, { ...report, can }, formatPrincipalReport(report));
     });
 }
 

@@ -16,6 +16,7 @@ export function formatStatus(status: ContainmentStatus, limit: number): string {
   return [
     formatLines([
       `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. Remaining: ${summarizeRemaining(status)}.`,
+      status.is_resolved ? 'The containment is resolved.' : '',
       formatSuspended('Suspended services', status),
       `Containment ${one.id}, by ${one.contained_by} at ${formatTime(one.contained_time)} UTC${reason}`,
       one.released_time === null ? '' : `Released by ${one.released_by} at ${formatTime(one.released_time)} UTC`,

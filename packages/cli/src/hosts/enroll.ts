@@ -22,7 +22,7 @@ export interface EnrollOptions extends GlobalOptions {
 type Failure = Exclude<Outcome, { readonly kind: 'applied' }>;
 
 const inviteAgain =
-  'Run lockstep host invite again. If lockstep host list shows the host as enrolled, someone else has used the token: contain the host.';
+  'If lockstep host list shows the host as enrolled or unreported, someone has used the token: contain the host. Otherwise, run lockstep host invite again.';
 
 /** Runs `lockstep agent enroll`. `source` is a token, `@FILE`, or `-` for stdin. */
 export async function enroll(terminal: Terminal, options: EnrollOptions, source = '-'): Promise<void> {
