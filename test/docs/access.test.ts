@@ -28,7 +28,10 @@ afterEach(() => node.close());
 async function runGuide(page: string, prelude = ''): Promise<string> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
   writeFileSync(join(home.path, 'new-key'), 'new');
-  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8'));
+  // These machines have AppRoles of their own. incidents.test.ts has invited hosts.
+  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8'))
+    .replaceAll('role/hosts-web/', 'role/hosts/')
+    .replaceAll(/^lockstep host .*$/gm, '');
   const script = `exec 2>&1\nlockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}\n${commands}`;
   const env = {
     ...docCommandEnv,

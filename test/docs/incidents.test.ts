@@ -1,0 +1,115 @@
+// Follows the incident guides on a cluster that Mia has prepared by docs/services. The tests run in order.
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Session } from '../integration/namespaces/tenants.fixture.ts';
+import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
+import { ServiceSite } from './service-site.fixture.ts';
+
+const secrets = { STRIPE: 'secret/shop/stripe', DB: 'secret/shop/db' };
+let site: ServiceSite;
+let root: Session;
+let mia: string;
+let replacements = 0;
+
+async function logIn(path: string, body: { readonly [field: string]: unknown } = { password: 'example' }) {
+  return String(await root.as('').writeFor('auth.client_token', `auth/${path}`, body));
+}
+
+const readAs = async (token: string, name = 'db'): Promise<number> =>
+  (await site.node.call('GET', `secret/data/shop/${name}`, { token })).status;
+
+const readStatus = async (principal: string): Promise<ContainmentStatus> =>
+  (await root.write('sys/containment/status', { principal }))['data'] as ContainmentStatus;
+
+/** Runs a host's agent without its earlier state, until the service has all its files. Returns the service's token. */
+async function runAgent(host: string): Promise<string> {
+  const token = await site.run(`
+    rm -rf ${host}/run
+    lockstep agent -config ${host}/agent.yaml >&2 &
+    trap "kill $!; wait" EXIT
+    lockstep agent status -config ${host}/agent.yaml -wait=90s >&2
+    cat ${host}/run/shop-orders/token`);
+  return token.trim();
+}
+
+/** Follows the sections of a guide with this site's secrets and hosts. */
+async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
+  await site.run(`echo new-${++replacements} | tee new-key > new-password`);
+  const page = site
+    .readSections(`docs/access/${name}.md`, heading)
+    .replaceAll(/secret\/(orders|billing)\//g, 'secret/shop/')
+    .replace(/ssh root@web-1 .* enroll/, 'lockstep agent enroll -config web-1/agent.yaml');
+  return await site.followAsAdministrator(edit(page));
+}
+
+async function expectResolved(file: string): Promise<ContainmentStatus> {
+  const record: ContainmentStatus = JSON.parse(await site.run(`cat ${file}`));
+  expect(record).toMatchObject({ is_resolved: true, evidence: { is_complete: true, is_dismissed: false } });
+  return record;
+}
+
+beforeAll(async () => {
+  site = await ServiceSite.start();
+  root = new Session(site.node, site.node.rootToken);
+  await root.write('sys/auth/userpass', { type: 'userpass' });
+  await root.write('sys/policies/acl/admin', { policy: rule('*', 'create read update patch delete list sudo') });
+  await root.write('auth/userpass/users/mia', { password: 'example', token_policies: 'admin' });
+  mia = await logIn('userpass/login/mia');
+  const runAsMia = (script: string): Promise<string> => site.runAsAdministrator(`LOCKSTEP_TOKEN=${mia}\n${script}`);
+  await site.follow(site.readSections('docs/services/prepare.md', /^[1-3]\./), runAsMia);
+  await runAsMia(`for host in web-1 web-2; do
+    mkdir $host && echo 'directory: run' > $host/agent.yaml
+    lockstep host invite -group web $host | lockstep agent enroll -config $host/agent.yaml -service shop-orders
+  done`);
+  const ann = root.as(await logIn('userpass/login/ann'));
+  for (const name of ['stripe', 'db', 'bank']) await ann.write(`secret/data/shop/${name}`, { data: { key: 'old' } });
+  const files = { 'tls.pem': { from: 'pki/issue/shop', common_name: 'shop.example.com', format: 'pem' } };
+  await ann.write('sys/services/shop-orders', { owner: 'shop', runs_on: { hosts: 'web' }, env: secrets, files });
+});
+afterAll(() => site.close());
+
+test.each(['live', 'revoked'])('a %s token that read one secret leaves two follow-ups', async (state) => {
+  site.node.advance(2_000);
+  const token = await logIn('userpass/login/ann');
+  expect(await readAs(token, 'bank')).toBe(200);
+  if (state === 'revoked') await root.as(token).write('auth/token/revoke-self');
+  await site.run(`echo ${token} > leaked-token`);
+  expect(await follow('leaked-token', /^[12]\./)).toContain('Remaining: 1 to replace, 1 to review.');
+  // Ann declared the service in the hour before this login.
+  await site.runAsAdministrator('lockstep contain dismiss - sys/services/shop-orders < leaked-token');
+  expect(await follow('leaked-token', /^3\./)).toContain('The containment is resolved.');
+  await expectResolved('incident.json');
+  expect(await readAs(token)).toBe(403);
+});
+
+test('a stolen host is resolved, and its replacement runs the service', async () => {
+  const stolen = await runAgent('web-1');
+  expect(await readAs(stolen)).toBe(200);
+  await follow('stolen-host', /^[1-3]\./);
+  await expectResolved('incident.json');
+  expect([await readAs(stolen), await readAs(await runAgent('web-1'))]).toEqual([403, 200]);
+});
+
+test('the colleague who created the CA and invited the hosts is offboarded without an outage', async () => {
+  const running = await runAgent('web-2');
+  await follow('departed-colleague', /^[12]\./);
+  const changes = (await readStatus('mia')).review.items.map(({ path }) => path);
+  expect(changes).toEqual(expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/web/invite']));
+  await follow('departed-colleague', /^3\./, (page) => page.replace('auth/approle/role/billing', changes.join(' ')));
+  expect((await expectResolved('offboarding.json')).revoked.certificates).toBe(0);
+  expect([await readAs(mia), await readAs(running), await readAs(await runAgent('web-2'))]).toEqual([403, 200, 200]);
+});
+
+// This test is last, because an agent's clock does not advance with the node's.
+test("an intercepted invitation is resolved when the thief's SVID has expired", async () => {
+  const invitation = await root.writeFor('data.wrapping_token', 'sys/hosts/groups/web/invite', { name: 'web-3' });
+  const { role_id, secret_id } = Object((await root.as(invitation).write('sys/wrapping/unwrap'))['data']);
+  const thief = await logInOnHost(root.as(await logIn('approle/login', { role_id, secret_id })), 'web', 'shop-orders');
+  await thief.send('GET', 'secret/data/shop/db');
+  await follow('stolen-host', /^1\./, (page) => page.replaceAll('web-1', 'host:web-3'));
+  await expect(thief.send('GET', 'secret/data/shop/db')).rejects.toThrow('permission denied');
+  await expect(logIn('approle/login', { role_id, secret_id })).rejects.toThrow('invalid role or secret ID');
+  await root.write('secret/data/shop/db', { data: { key: 'unread' } });
+  site.node.advance(6 * 60_000);
+  expect(await readStatus('host:web-3')).toMatchObject({ is_resolved: true, evidence: { is_complete: true } });
+});
