@@ -51,6 +51,8 @@ export interface Exposure {
   readonly isExempt?: (parameters: { readonly [field: string]: string }) => boolean;
   /** Returns the longest lifetime of a role's credentials: 0 for the mount's maximum, or undefined if none is exposed. */
   readonly findTtlSeconds?: (state: ReadableState, name: string, includesStored?: boolean) => number | undefined;
+  /** Names the external account of a role. A rotation replaces what was read only while the role has the same account. */
+  readonly findAccount?: (state: ReadableState, name: string) => string | undefined;
   /** Returns when an entity's last credential expires, if the engine records that. A use does not show later refreshes. */
   readonly findExpiryMs?: (state: ReadableState, name: string, entityId: string) => number;
 }

@@ -19,7 +19,7 @@ import { issueCredential } from './credentials/issue-credential.ts';
 import { dropLeasedUser, renewLeasedUser } from './credentials/leased-users.ts';
 import { sweepOrphanedAccounts } from './credentials/sweep-orphans.ts';
 import { testDatabaseRole } from './credentials/try-role.ts';
-import { type DatabaseFact, databaseFacts, leasedUserCodec, type StaticRole } from './facts.generated.ts';
+import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
 import {
   getConnectionNameFromJobKey,
   connectionStoragePrefix,
@@ -29,7 +29,7 @@ import {
 } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
-import { findStaticRole } from './roles/find-role.ts';
+import { findStaticRole, identifyAccounts } from './roles/find-role.ts';
 import { importRoutes } from './rotations/import-routes.ts';
 import { rotateStaticRoleIfDue, staticRotationTimer } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
@@ -88,13 +88,13 @@ export const database: Engine = defineEngine<DatabaseFact>({
       // A read can return the pending password.
       const role = findStaticRole(state, name);
       const credential = role?.next ?? role?.current;
-      return role && credential && `${credential.rotation} ${identifyAccounts(role)}`;
+      return role && credential && `${credential.rotation} ${identifyAccounts(state, name)}`;
     },
     isReplaced: (state, name, revision) => {
       const role = findStaticRole(state, name);
       const [rotation] = revision.split(' ', 1);
       // A deleted role's password stays valid, and a new role of that name may have other accounts.
-      if (role === undefined || revision !== `${rotation} ${identifyAccounts(role)}`) return false;
+      if (role === undefined || revision !== `${rotation} ${identifyAccounts(state, name)}`) return false;
       // Rotations alternate between a role's two accounts.
       return (role.current?.rotation ?? 0) >= Number(rotation) + (role.secondUsername === '' ? 1 : 2);
     },
@@ -122,7 +122,3 @@ export const database: Engine = defineEngine<DatabaseFact>({
   externalSystem: findConnectionName,
   timers: [{ prefix: orphanedAccountScanJobPrefix, class: 'exempt' }, rootRotationTimer, staticRotationTimer],
 });
-
-function identifyAccounts({ connection, username, secondUsername }: StaticRole): string {
-  return JSON.stringify([connection, username, secondUsername]);
-}

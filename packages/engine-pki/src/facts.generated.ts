@@ -1059,6 +1059,12 @@ export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wi
   serial: wire.text(1),
 });
 
+/** Marks a transaction that stores certificates of a source Vault. */
+export interface CertificatesImported {
+}
+export const certificatesImportedCodec: wire.MessageCodec<CertificatesImported> = wire.message({
+});
+
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -1102,7 +1108,8 @@ export type PkiFact =
   | ({ readonly type: 'crlSigningAdvanced' } & CrlSigning)
   | ({ readonly type: 'childCertified' } & ChildCertified)
   | ({ readonly type: 'certificateRetained' } & CertificateRetained)
-  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted);
+  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted)
+  | ({ readonly type: 'certificatesImported' } & CertificatesImported);
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -1147,6 +1154,7 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   childCertified: [42, childCertifiedCodec],
   certificateRetained: [43, certificateRetainedCodec],
   certificateDeleted: [44, certificateDeletedCodec],
+  certificatesImported: [45, certificatesImportedCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

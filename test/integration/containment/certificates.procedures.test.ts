@@ -116,6 +116,36 @@ test('a client renews its own certificate through any number of CAs', async () =
   }
   await root.block('admin-11');
   expect(await client.works()).toBe(false);
+  const { evidence } = await root.contain('admin-0');
+  expect(evidence.problems).toEqual([expect.stringContaining('below a CA')]);
+});
+
+test('clients log in although each CA was signed with a certificate below its predecessor', async () => {
+  await enableCa('yearly');
+  let admin = root;
+  for (let year = 0; year < 12; year++) {
+    const request = { common_name: `Year ${year}`, key_type: 'ec' };
+    const csr = await root.ask('yearly/intermediate/generate/internal', request, 'data.csr');
+    const certificate = await sign(admin, 'pki/root/sign-intermediate', csr);
+    const id = await root.ask('yearly/intermediate/set-signed', { certificate }, 'data.imported_issuers.0');
+    const leaf = await sign(await root.enroll(`desk-${year}`), `yearly/issuer/${id}/sign/web`, createCsr(`a${year}`));
+    admin = await logIn(root.with({ cert: `${leaf}\n${certificate}` }));
+  }
+  expect(await admin.works()).toBe(true);
+});
+
+test("a host's removal revokes its leaf certificate, and spares its CA", async () => {
+  const token = await root.ask('sys/hosts/groups/web/invite', { name: 'signing' }, 'data.wrapping_token');
+  const { role_id, secret_id } = await root
+    .with({ token })
+    .ask<{ role_id: string; secret_id: string }>('sys/wrapping/unwrap', {});
+  const host = await root.obtain('auth/approle/login', { role_id, secret_id });
+  await root.ask('identity/entity/name/host-signing', { policies: 'all' });
+  const [ca, leaf] = [await signCa(host, 'Host'), await sign(host, 'pki/sign/web')];
+  await root.ask('sys/hosts/groups/web/remove', { name: 'signing' });
+  const isOnCrl = async (serial: string) => (await root.send('pki/crl')).bytes.includes(serial, 0, 'hex');
+  await expect.poll(() => isOnCrl(new X509Certificate(leaf).serialNumber)).toBe(true);
+  expect([await isOnCrl(ca.parsed.serial), await tryLogin(await issueBelow(ca, ca))]).toEqual([false, 200]);
 });
 
 test('lists revoked certificates whenever the served CRL lacks one', async () => {

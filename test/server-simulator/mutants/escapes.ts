@@ -22,6 +22,12 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/containment/item-finder.ts', from: ' || this.#hasAncestorInSeries(caller)', to: '' }],
   },
   {
+    name: 'former-entity-of-secret-id-is-not-listed',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/changed-logins.ts', from: 'yield caller.entityId;', to: 'continue;' }],
+  },
+  {
     name: 'svids-are-not-listed',
     invariant: 'escape/unlisted',
     workloads: ['escapes'],

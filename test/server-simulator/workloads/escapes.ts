@@ -103,6 +103,19 @@ const useUpSecretId: Escape = async (theft) => {
   return `secret-id:escape/${data.secret_id_accessor}`;
 };
 
+const changeRoleId: Escape = async (theft) => {
+  const [{ write }, path] = [theft.world, `auth/escape/role/${theft.name}`];
+  await write(path, { token_policies: group, token_type: 'batch' });
+  const { data } = await write<{ secret_id: string; secret_id_accessor: string }>(`${path}/secret-id`);
+  for (const suffix of ['-before', '-after']) {
+    const role_id = theft.name + suffix;
+    await write(`${path}/role-id`, { role_id });
+    const { auth } = await write('auth/escape/login', { role_id, secret_id: data.secret_id }, anonymous);
+    await readSecret(theft, auth.client_token, suffix);
+  }
+  return `secret-id:escape/${data.secret_id_accessor}`;
+};
+
 const logInTwice: Escape = async (theft) => {
   const [first, second] = theft.logins;
   await readSecret(theft, requireOk(await second.logIn(theft.name)).auth.client_token);
@@ -144,7 +157,15 @@ const declareApprovedService: Escape = async ({ world, logins, name, expected })
   return `token:${token}`;
 };
 
-const escapes = [endToken, endToken, useUpSecretId, logInTwice, interceptInvitation, declareApprovedService];
+const escapes = [
+  endToken,
+  endToken,
+  useUpSecretId,
+  changeRoleId,
+  logInTwice,
+  interceptInvitation,
+  declareApprovedService,
+];
 
 function isIntact({ world, sentMs }: Theft): boolean {
   return (

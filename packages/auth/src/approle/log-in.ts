@@ -16,6 +16,11 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { findAliasName, requireOwnAlias } from './alias-name.ts';
 import { getSecretIdLinks } from './credential-store.ts';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { createLink } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
+import { deriveLoginPrincipal } from '../token/links.ts';
+import { importedHashPrefix } from './id-hash.ts';
 
 /**
  * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
@@ -69,9 +74,17 @@ export function logIn(
     login: {
       ...grant,
       credentialAccessor: issued?.numUses === 1 ? undefined : issued?.accessor,
-      provenance: issued === undefined ? [] : getSecretIdLinks(call.mount, issued),
+      provenance: issued === undefined ? [] : listLoginLinks(call, issued, grant),
     },
   };
+}
+
+/** A containment cannot destroy a secret ID that is imported later. A link with its age keeps it refused after the release. */
+function listLoginLinks(call: Call, issued: IssuedSecretId, { alias }: LoginGrant): readonly Link[] {
+  const links = getSecretIdLinks(call.mount, issued);
+  if (alias === undefined || !issued.hash.startsWith(importedHashPrefix)) return links;
+  const createdMs = getLogTimeMs(call) - (call.now - issued.createdMs);
+  return [createLink(deriveLoginPrincipal(call.mount, alias.name), createdMs), ...links];
 }
 
 function invalidCredentialsError(reason: string): LockstepError {

@@ -102,6 +102,9 @@ export function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): 
 }
 
 /** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */
-export function deriveSecretIdPrincipal({ namespace, id }: MountView, accessor: string): string {
+export function deriveSecretIdPrincipal(
+  { namespace, id }: Pick<MountView, 'namespace' | 'id'>,
+  accessor: string,
+): string {
   return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
 }

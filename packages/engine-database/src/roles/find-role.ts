@@ -37,3 +37,9 @@ export function requireRoleOrThrowNotFound<R>(found: R | undefined): R {
 export function requireUniqueRoleName(existing: object | undefined): void {
   if (existing !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }
+
+/** Returns a text that changes if a static role is given another account. */
+export function identifyAccounts(state: ReadableState, name: string): string | undefined {
+  const role = findStaticRole(state, name);
+  return role && JSON.stringify([role.connection, role.username, role.secondUsername]);
+}

@@ -43,3 +43,8 @@ export function hashName(text: string): string {
 
 /** Distinguishes the hashed subject in a login's `detail` from an accessor. */
 export const subjectPrefix = 'subject ';
+
+/** Returns the detail of a use for a login's subject or a role's account, or an empty string without one. */
+export function formatSubject(name = ''): string {
+  return name === '' ? '' : subjectPrefix + hashName(name);
+}

@@ -7,14 +7,12 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { createLink } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts';
 import { resolveKvPath } from '../../request/kv-path.ts';
-import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
-import { getRoutingState, isWithin, type Scope, findScope } from '../../request/scope.ts';
+import { isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { findGrant } from '../inventory/grants.ts';
 import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
@@ -27,7 +25,15 @@ import {
   getUsesState,
 } from '../inventory/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
-import { createItem, findItemMount, type ItemMount, listLoginItems, listLogins, explainOtherAliases } from './items.ts';
+import {
+  createItem,
+  findItemMount,
+  type ItemMount,
+  listLoginItems,
+  listLogins,
+  listItemMounts,
+  mergeItems,
+} from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
 import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
@@ -36,9 +42,12 @@ import { findExposed, listExposures, listUsedRoutes } from '../../request/invent
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
 import { findUnrevoked } from './unrevoked-finder.ts';
 import { readStoredCaller } from '../../apply/inventory/records.ts';
-import { findOtherEntities } from './other-entities.ts';
+import { explainUntracedLogins, findOtherEntities } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { findReach, listAcls, type PolicyHolder } from './reach.ts';
+import { scanFormerEntities, scanSecretIdEntities } from './changed-logins.ts';
+import { UseSummary } from './use-summary.ts';
+import { formatSubject } from '../../apply/inventory/keys.ts';
 
 export interface ItemSearch {
   readonly runtime: Runtime;
@@ -84,8 +93,9 @@ interface Candidate {
 class ItemFinder {
   readonly #search: ItemSearch;
   /** The cluster time before which the principal made no request. */
-  readonly #fromMs: number;
+  #fromMs: number;
   readonly #services: WrittenServices;
+  readonly #summary: UseSummary;
   readonly #items = new Map<string, ContainmentItem>();
   readonly #problems = new Set<string>();
   readonly #expandedFolders = new Set<string>();
@@ -106,6 +116,7 @@ class ItemFinder {
     this.#caller = readStoredCaller(getUsesState(search.runtime), search.tally.containment.callerId)?.caller;
     this.#series = this.#caller?.entityId === '' ? this.#caller.tokenSeries.at(-1) : undefined;
     this.#services = new WrittenServices(search.runtime, search.tally.containment);
+    this.#summary = new UseSummary(search.runtime, search.tally);
     this.#fromMs = search.tally.containment.createdMs - search.runtime.time.offsetMs;
   }
 
@@ -119,6 +130,9 @@ class ItemFinder {
     const entityIds = new Set(
       [containment.entityId, ...linked.map(({ entityId }) => entityId)].filter((id) => id !== ''),
     );
+    for await (const id of scanSecretIdEntities(runtime, tally)) entityIds.add(id);
+    // The lower bound can be the creation of the latest entity.
+    if (containment.kind === 'secret-id' && entityIds.size > 1) this.#fromMs = 0;
     this.#checkRecord();
     const callers = await this.#addCallers(entityIds);
     const hasReadReplacement = await this.#addServiceUses(callers);
@@ -144,8 +158,9 @@ class ItemFinder {
         `The principal used a mount or namespace that has been deleted since${detached && ` (paths include ${detached})`}. Find these requests in the audit log, and replace the secrets and CAs that are still in use.`,
       );
     await this.#addOtherEntities();
+    for await (const item of scanFormerEntities(runtime, tally, entityIds)) this.#add(item);
     const items = [...this.#items.values()];
-    return { items, problems: [...this.#problems] };
+    return { items, problems: [...this.#problems, ...this.#summary.listProblems()] };
   }
 
   #createServiceItem(scope: Scope, name: string): ContainmentItem {
@@ -186,19 +201,14 @@ class ItemFinder {
     const { runtime, tally } = this.#search;
     const { items, tracedMounts } = await findOtherEntities(runtime, tally.scope, tally.containment);
     for (const item of items) this.#add(item);
-    for (const login of listLogins(runtime, tally.scope, tally.containment)) {
-      if (tracedMounts.has(login.mount.id)) continue;
-      const reason = await explainOtherAliases(runtime, login);
-      if (reason !== undefined)
-        this.#problems.add(
-          `Its credential may also log in to ${login.mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`,
-        );
-    }
+    for await (const problem of explainUntracedLogins(runtime, tally, tracedMounts)) this.#problems.add(problem);
   }
 
   async #addUnrevoked(holders: readonly PolicyHolder[]): Promise<void> {
     const { runtime, tally } = this.#search;
-    for await (const found of findUnrevoked(this.#search, (scope) => listAcls(runtime, holders, scope))) {
+    for await (const found of findUnrevoked(this.#search, this.#summary, (scope) =>
+      listAcls(runtime, holders, scope),
+    )) {
       if (this.#isFull()) return;
       if (typeof found === 'string') this.#problems.add(found);
       else {
@@ -237,6 +247,8 @@ class ItemFinder {
   async #addLinkedCallers(entityIds: ReadonlySet<string>): Promise<readonly UseCaller[]> {
     const { runtime, tally } = this.#search;
     const { kind, callerId, sparedUntilMs, blockedMs } = tally.containment;
+    // The logins of a certificate link its requester as a handover.
+    const hasHandovers = kind === 'certificate' || sparedUntilMs < blockedMs;
     const callers: UseCaller[] = [];
     const principals = new Set(tally.containment.principals);
     for await (const caller of iterateCallers(runtime)) {
@@ -245,7 +257,7 @@ class ItemFinder {
       const links = caller.linkedEntities.filter(({ entityId }) => entityIds.has(entityId));
       const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
       const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
-      const isDerived = (links.length > 0 && sparedUntilMs < blockedMs) || this.#hasAncestorInSeries(caller);
+      const isDerived = (links.length > 0 && hasHandovers) || this.#hasAncestorInSeries(caller);
       if (!isKnown && !isDirect && !isDerived) continue;
       if (!this.#checkNamespace(caller)) continue;
       callers.push(caller);
@@ -290,6 +302,7 @@ class ItemFinder {
     const routes = listUsedRoutes(runtime, use);
     this.#hasDerived ||= routes.some(({ route }) => route.issues !== undefined);
     this.#services.addUse(use);
+    this.#summary.add(use, routes);
     if (isMerged) await this.#addFolder(use);
     // The scan revokes nothing at a source Vault, so no local declaration applies to a forwarded request.
     const exposed = routes.map((one) => (isForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
@@ -420,20 +433,15 @@ class ItemFinder {
     });
     const isComparable =
       recorded?.revision === undefined || mount.engine.inventory?.secrets?.isRetained(state, name, recorded.revision);
-    this.#add(isComparable ? item : { ...item, revision: '' });
+    const isSameAccount =
+      recorded === undefined || recorded.subject === formatSubject(exposure.findAccount?.(state, name));
+    this.#add(isComparable && isSameAccount ? item : { ...item, revision: '' });
   }
 
   #add(item: ContainmentItem): void {
     const known = this.#items.get(item.id) ?? item;
     if (known === item && this.#isFull()) return;
-    this.#items.set(item.id, {
-      ...known,
-      isCertain: known.isCertain || item.isCertain,
-      lastUsedMs: Math.max(known.lastUsedMs, item.lastUsedMs),
-      // An unknown revision or expiry overrides a known one.
-      revision: item.revision && known.revision,
-      validUntilMs: known.validUntilMs && item.validUntilMs && Math.max(known.validUntilMs, item.validUntilMs),
-    });
+    this.#items.set(item.id, mergeItems(known, item));
   }
 
   #isFull(): boolean {
@@ -442,9 +450,4 @@ class ItemFinder {
     if (isFull) this.#problems.add(tooManyItemsProblem);
     return isFull;
   }
-}
-
-function listItemMounts(runtime: TokenVerifier, { mounts }: Scope): readonly ItemMount[] {
-  const ids = [mounts.identity, ...readMountTable(getRoutingState(runtime, mounts)).mounts.map(({ id }) => id)];
-  return ids.flatMap((id) => findItemMount(runtime, id) ?? []);
 }

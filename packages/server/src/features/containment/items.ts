@@ -153,3 +153,20 @@ export function listLoginItems(
     .filter(({ needsReplacement }) => needsReplacement)
     .map(({ mount, name, path = `login/${name}` }) => createItem(runtime, { scope, mount }, { ...common, path, name }));
 }
+
+export function listItemMounts(runtime: StateReader, { mounts }: Scope): readonly ItemMount[] {
+  const ids = [mounts.identity, ...readMountTable(getRoutingState(runtime, mounts)).mounts.map(({ id }) => id)];
+  return ids.flatMap((id) => findItemMount(runtime, id) ?? []);
+}
+
+/** Combines two items with one ID. */
+export function mergeItems(known: ContainmentItem, item: ContainmentItem): ContainmentItem {
+  return {
+    ...known,
+    isCertain: known.isCertain || item.isCertain,
+    lastUsedMs: Math.max(known.lastUsedMs, item.lastUsedMs),
+    // An unknown revision or expiry overrides a known one.
+    revision: item.revision && known.revision,
+    validUntilMs: known.validUntilMs && item.validUntilMs && Math.max(known.validUntilMs, item.validUntilMs),
+  };
+}

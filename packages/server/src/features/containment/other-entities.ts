@@ -13,7 +13,14 @@ import { getCallScope, type Scope } from '../../request/scope.ts';
 import { scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
-import { createItem, findItemMount, listSubjectMounts, sparingRevision } from './items.ts';
+import {
+  createItem,
+  explainOtherAliases,
+  listLogins,
+  findItemMount,
+  listSubjectMounts,
+  sparingRevision,
+} from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
 import { getStore } from './store.ts';
 
@@ -87,6 +94,19 @@ export async function findLateItems(
   return [...late.values()];
 }
 
+/** Yields a problem for each login without a recorded subject whose credential may have another entity. */
+export async function* explainUntracedLogins(
+  runtime: StateReader,
+  { scope, containment }: { readonly scope: Scope; readonly containment: Containment },
+  tracedMounts: ReadonlySet<string>,
+): AsyncGenerator<string> {
+  for (const login of listLogins(runtime, scope, containment)) {
+    const reason = tracedMounts.has(login.mount.id) ? undefined : await explainOtherAliases(runtime, login);
+    if (reason !== undefined)
+      yield `Its credential may also log in to ${login.mount.path} as another entity, which is not blocked: ${reason}. Find such logins in the audit log, and contain their entities.`;
+  }
+}
+
 async function* iterateLogins(runtime: StateReader, scope: Scope): AsyncGenerator<Use> {
   for (const { path } of listSubjectMounts(runtime, scope.mounts))
     for await (const use of iterateUsesOfPath(runtime, scope, `${path}login`))
@@ -100,7 +120,7 @@ function getLoginEntityId({ role, entityId, linkedEntities, namespace }: UseCall
   return isService && last?.isHandedOver === false && last.namespace === namespace ? last.entityId : entityId;
 }
 
-function createEntityItem(
+export function createEntityItem(
   runtime: StateReader,
   { scope, caller, lastMs }: Use,
   { blockedMs, sparedUntilMs }: Containment,

@@ -16,13 +16,14 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
-import { findItemMount, isItemOpen } from './items.ts';
+import { findItemMount, isItemOpen, sparingRevision } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
 import { checkScan, evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
 import { getStore, listItems } from './store.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
 import { findLateItems } from './other-entities.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
+import { toLinkedEntities } from '@lockstep/auth/token/links';
 
 interface DismissOptions {
   readonly items: readonly string[];
@@ -42,6 +43,7 @@ export async function dismissItems(
   const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
+  requireUnlistedCaller(call, stored);
   const open = new Set(await filterOpenItems(runtime, call, stored));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
@@ -145,6 +147,7 @@ export async function release(
   // The logins after a release have a new credential, so the status stops searching them.
   const stored = await listItems(runtime, containment);
   const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
+  requireUnlistedCaller(call, [...stored, ...items]);
   const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
@@ -161,6 +164,18 @@ export async function release(
       ...(others.length === 0 ? {} : { warnings: [...new Set(others)] }),
     },
   };
+}
+
+/** A thief can hold a listed entity, which is not blocked. */
+function requireUnlistedCaller({ caller }: Call, items: readonly ContainmentItem[]): void {
+  const linked = toLinkedEntities(caller?.provenance ?? []);
+  const isCaller = ({ name, revision }: ContainmentItem): boolean =>
+    linked.some(({ entityId, isHandedOver }) => entityId === name && !(isHandedOver && revision === sparingRevision));
+  if (items.some((item) => item.kind === 'entity' && item.dismissedMs === 0 && isCaller(item)))
+    throw new LockstepError(
+      'denied',
+      'this token derives from an entity that the containment lists; use another token',
+    );
 }
 
 async function listOpenItems(

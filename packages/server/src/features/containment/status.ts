@@ -22,6 +22,7 @@ import { isPublished } from './certificate-items.ts';
 import { findLateItems } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
+import { hasLaterImport } from './unrevoked-finder.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -157,7 +158,10 @@ export async function checkScan(
 ): Promise<ContainmentScan> {
   const lost = readCarriedItemCount(runtime, stored.key) - countItems(runtime, stored.key);
   const loss = `A restore has lost items of the lists (${lost}). Find the principal's requests in the audit log.`;
-  const scan = lost > 0 && !containment.isArchived ? { ...stored, problems: [...stored.problems, loss] } : stored;
+  const scan = { ...stored, problems: [...stored.problems] };
+  if (lost > 0 && !containment.isArchived) scan.problems.push(loss);
+  if (await hasLaterImport(runtime, containment))
+    scan.problems.push('Leases or certificates were imported after the scan. Repeat the containment to list them.');
   const names = await listUnscannedServices(runtime, containment);
   const hasRestarted = scan.isFinished && readScan(getStore(runtime), scan.key).scannedMs !== scan.scannedMs;
   if (names.length === 0 && !hasRestarted) return scan;

@@ -11,6 +11,12 @@ import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
+import { containmentPrefix, scanPrefix } from '@lockstep/auth/token/containment/records';
+import type { Containment } from '@lockstep/auth/token/facts.generated';
+import { MountId } from '@lockstep/contract/ids';
+import { lastImportKey } from '@lockstep/contract/take-over';
+import { findContainmentScope, getStore } from './store.ts';
+import type { UseSummary } from './use-summary.ts';
 
 interface UnrevokedSearch {
   readonly runtime: StateReader;
@@ -24,10 +30,12 @@ const forgottenProblem =
 /**
  * Yields the items of the certificates and leases that may work elsewhere after a scan, and the problems of their evidence.
  *
+ * @param summary - The principal's uses, which show what its former policies allowed.
  * @param listAcls - Returns the principal's ACLs in a namespace. An imported credential is listed if one allows its path.
  */
 export async function* findUnrevoked(
   search: UnrevokedSearch,
+  summary: UseSummary,
   listAcls: (scope: Scope) => Promise<ReadonlySet<Acl | undefined>>,
 ): AsyncGenerator<ItemDraft | string> {
   const { runtime, tally } = search;
@@ -40,10 +48,27 @@ export async function* findUnrevoked(
     for await (const item of scanCandidates(search, scope)) {
       await yieldIfTimeSliceElapsed(pacer);
       acls ??= await listAcls(scope);
-      if (item.isCertain === true || [...acls].some((acl) => acl !== undefined && mayObtain(runtime, acl, item)))
+      const wasAllowed = summary.hasUsed(scope, item.kind === 'lease' ? getLeasePath(item.name) : item.mount);
+      if (
+        item.isCertain === true ||
+        wasAllowed ||
+        [...acls].some((acl) => acl !== undefined && mayObtain(runtime, acl, item))
+      )
         yield item;
     }
   }
+}
+
+/** Reports whether leases or certificates were imported that the containment's scans may not have seen. */
+export async function hasLaterImport(runtime: StateReader, containment: Containment): Promise<boolean> {
+  const { kind, key, release, isArchived } = containment;
+  const top = kind === 'token' || isArchived ? undefined : findContainmentScope(runtime, containment);
+  // A scan follows each write of the record, except its release.
+  const scannedIndex = getStore(runtime).version((release === undefined ? containmentPrefix : scanPrefix) + key);
+  for await (const scope of top === undefined ? [] : scanScopes(runtime, top))
+    for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts)
+      if (getScanState(runtime, MountId(id)).version(lastImportKey) > scannedIndex) return true;
+  return false;
 }
 
 async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, scope: Scope): AsyncGenerator<ItemDraft> {
@@ -61,7 +86,9 @@ async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, sc
   }
 }
 
+const getLeasePath = (id = ''): string => id.slice(0, id.lastIndexOf('/'));
+
 function mayObtain(runtime: StateReader, acl: Acl, { kind, mount, name = '' }: ItemDraft): boolean {
   if (kind !== 'lease') return acl.grantsBelow(findItemMount(runtime, mount)?.path ?? '');
-  return acl.capabilities(name.slice(0, name.lastIndexOf('/'))).some((one) => one !== 'deny' && one !== 'list');
+  return acl.capabilities(getLeasePath(name)).some((one) => one !== 'deny' && one !== 'list');
 }

@@ -7,20 +7,25 @@ import type { AdmittedRequest } from '../admitted-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getRoutingState } from '../scope.ts';
 import type { UseObserver } from './use-recorder.ts';
-import { hashName, subjectPrefix } from '../../apply/inventory/keys.ts';
+import { formatSubject } from '../../apply/inventory/keys.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
 /** Records the use of an engine's route, unless the route is public and so needs no policy. */
 export function recordRequestUse(
   { uses }: UseObserver,
-  { token, caller, scope, route, target, capability, call, mountsUnchanged }: AdmittedRequest,
+  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged }: AdmittedRequest,
   { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
 ): void {
   if (route.isPublic || token === undefined) return;
   const usedSudo = route.needsSudo || caller?.hasUsedSudo === true;
   const address = call.from?.address ?? '';
+  const { exposes } = route;
+  const roleVersion =
+    typeof exposes === 'object' && (exposes.findTtlSeconds ?? exposes.findAccount) !== undefined
+      ? call.state.version(exposes.prefix + String(fields[exposes.field]))
+      : undefined;
   uses.record(
-    { token, scope, target, capability, nowMs: call.now, address, usedSudo, isMissing, revision },
+    { token, scope, target, capability, nowMs: call.now, address, usedSudo, isMissing, revision, roleVersion },
     mountsUnchanged.kind === 'unchanged' ? mountsUnchanged.version : undefined,
   );
 }
@@ -49,7 +54,7 @@ export function recordLoginUse(
     capability: 'login',
     nowMs: call.now,
     address: call.from?.address ?? '',
-    detail: subject === '' ? login?.credentialAccessor : subjectPrefix + hashName(subject),
+    detail: subject === '' ? login?.credentialAccessor : formatSubject(subject),
     // A login that awaits its second factor does not keep the accessor.
     isMerged: builtIn?.kind === 'validate-mfa' && mount.kind === 'approle',
   });

@@ -28,6 +28,7 @@ interface RecentUse {
   readonly capability: string;
   readonly flags: number;
   revision: SecretRevision | undefined;
+  roleVersion: number | undefined;
   /** Another use of the same path. */
   readonly next: RecentUse | undefined;
 }
@@ -60,7 +61,7 @@ export class UseRecorder {
    * @param mountsVersion - Version of the namespace's mount table, if the caller has read it already.
    */
   record(observed: ObservedUse, mountsVersion: number = this.#readMountsVersion(observed.scope)): void {
-    const { scope, target, capability, detail, revision } = observed;
+    const { scope, target, capability, detail, revision, roleVersion } = observed;
     this.#expire(observed.nowMs);
     const recent = this.#findCaller(observed);
     let namespace = recent.namespaces.get(scope.id);
@@ -74,7 +75,7 @@ export class UseRecorder {
     const first = namespace.paths.get(key);
     let known = first;
     while (known !== undefined && (known.capability !== capability || known.flags !== flags)) known = known.next;
-    if (known !== undefined && !isNewerRevision(revision, known.revision)) return;
+    if (known !== undefined && known.roleVersion === roleVersion && !isNewerRevision(revision, known.revision)) return;
     const use = toStoredUse(this.#runtime, observed);
     this.queue.add({
       caller: recent.caller,
@@ -82,8 +83,9 @@ export class UseRecorder {
       use,
       units: recent.units + countUseUnits(use) - 1,
     });
-    if (known === undefined) namespace.paths.set(copyText(key), { capability, flags, revision, next: first });
-    else known.revision = revision;
+    if (known === undefined)
+      namespace.paths.set(copyText(key), { capability, flags, revision, roleVersion, next: first });
+    else Object.assign(known, { revision, roleVersion });
     this.#units += countUnits(key.length);
   }
 

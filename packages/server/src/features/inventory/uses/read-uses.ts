@@ -52,7 +52,7 @@ export interface Use {
   readonly eventType: string;
   /** The accessor of a login's secret ID, or empty. */
   readonly credentialAccessor: string;
-  /** The hashed result of `EngineInventory.findSubject` for a login, or empty. */
+  /** The hashed result of `EngineInventory.findSubject` for a login or of `Exposure.findAccount`, or empty. */
   readonly subject: string;
   /** Milliseconds since the Unix epoch. The last use was less than `useResolutionMs` later. */
   readonly lastMs: number;
@@ -188,7 +188,7 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
     isForwarded: detail === 'forwarded',
     eventType: capability === 'subscribe' ? detail : '',
     credentialAccessor: capability === 'login' && !detail.startsWith(subjectPrefix) ? detail : '',
-    subject: capability === 'login' && detail.startsWith(subjectPrefix) ? detail : '',
+    subject: detail.startsWith(subjectPrefix) ? detail : '',
     lastMs: correctEnd(stored.lastMs, { byMs: state.rewoundMs(key), toMs: getRewoundToMs(runtime) }),
     address,
     revision,

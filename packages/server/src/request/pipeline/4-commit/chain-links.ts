@@ -1,6 +1,6 @@
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { verifyLinks } from '@lockstep/auth/token/signed-links';
-import { issuerLinksMax, prependLinks } from '@lockstep/contract/provenance';
+import { issuerLinksMax, linksPerCredentialMax, prependLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -23,19 +23,23 @@ export function listChainLinks(
   const origin = readCertificateOrigin(leaf);
   const carried = verifyLinks(tokens, origin.signed, origin);
   const own = prependLinks(carried, listStoredLinks(runtime, scope, origin));
-  const dropped = own
-    .filter(({ series }) => series === issuerSeries)
-    .slice(issuerLinksMax)
-    .filter((link) => !isBlocked(tokens, () => [link]));
+  const above = issuers.map(readCertificateOrigin).flatMap(({ signed, spki }) => verifyLinks(tokens, signed, { spki }));
+  const isEarlier = (link: Link): boolean => link.series === issuerSeries;
   // Only the CAs' links lead to whoever signed a certificate outside the cluster, so those are never dropped.
   const series = carried.length > 0 ? issuerSeries : '';
-  return issuers
-    .map(readCertificateOrigin)
-    .map(({ signed, spki }) => verifyLinks(tokens, signed, { spki }).map((link) => ({ ...link, series })))
-    .reduce<readonly Link[]>(
-      (links, added) => prependLinks(added, links),
-      own.filter((link) => !dropped.includes(link)),
-    );
+  const required = merge(
+    above.filter((link) => !isEarlier(link)).map((link) => ({ ...link, series })),
+    own.filter((link) => !isEarlier(link)),
+  );
+  const earlier = merge([...own, ...above].filter(isEarlier), required).filter((link) => !required.includes(link));
+  const room = Math.min(issuerLinksMax, linksPerCredentialMax - issuerLinksMax - required.length);
+  const kept = earlier.filter((link, at) => at < room || isBlocked(tokens, () => [link]));
+  return [...required.filter(isEarlier), ...kept, ...required.filter((link) => !isEarlier(link))];
+}
+
+/** Like `prependLinks`, but also omits the repetitions within `added`. */
+function merge(added: readonly Link[], links: readonly Link[]): readonly Link[] {
+  return added.reduceRight((all, link) => prependLinks([link], all), links);
 }
 
 /** An imported certificate has its link only in its record. */

@@ -1,0 +1,167 @@
+// Identities, roles and imports change between a theft and the end of its containment.
+import { createHmac, X509Certificate } from 'node:crypto';
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';
+
+const node = await startTestNode({ hasTls: true });
+const root = new Client({ node });
+const sign = (client: Client, name: string, path = 'pki/sign/web'): Promise<string> =>
+  client.ask(path, { csr: createCsr(name) }, 'data.certificate');
+const listKinds = ({ valid_elsewhere }: ContainmentStatus) => valid_elsewhere.items.map(({ kind }) => kind);
+const findAliasPath = async (entityId: string): Promise<string> =>
+  `identity/entity-alias/id/${await root.ask(`identity/entity/id/${entityId}`, undefined, 'data.aliases.0.id')}`;
+
+beforeAll(async () => {
+  await setUpFleet(root);
+  await root.ask('secret/data/a', { data: { key: 'stolen' } });
+});
+afterAll(() => node.close());
+
+async function enable(path: string, type: string, options = {}): Promise<void> {
+  await root.ask(`sys/mounts/${path}`, { type, options });
+  onTestFinished(() => root.ask<void>(`sys/mounts/${path}`, 'DELETE'));
+}
+
+async function stealSecretId(role_id: string) {
+  const role = `auth/approle/role/${role_id}`;
+  await root.ask(role, { role_id, token_policies: 'all', token_type: 'batch' });
+  const issued = await root.ask<{ secret_id: string; secret_id_accessor: string }>(`${role}/secret-id`, {});
+  const logIn = (id = role_id) => root.obtain('auth/approle/login', { role_id: id, secret_id: issued.secret_id });
+  const thief = await logIn();
+  return { thief, logIn, role, accessor: issued.secret_id_accessor, entityId: await thief.lookUp('entity_id') };
+}
+
+describe('a changed identity', () => {
+  test.for(['merge', 'move', 'delete', 'role-id'])('does not hide the reads of a secret ID: %s', async (change) => {
+    const { thief, logIn, role, accessor, entityId } = await stealSecretId(change);
+    await thief.ask('secret/data/a');
+    const other = await thief.ask('identity/entity', {}, 'data.id');
+    if (change === 'merge')
+      await thief.ask('identity/entity/merge', { from_entity_ids: entityId, to_entity_id: other });
+    else if (change === 'role-id') await root.ask(`${role}/role-id`, { role_id: 'new' });
+    else await thief.ask(await findAliasPath(entityId), change === 'move' ? { canonical_id: other } : 'DELETE');
+    await logIn(change === 'role-id' ? 'new' : change);
+    expect(listPaths((await root.contain(accessor)).replace)).toEqual(['secret/data/a']);
+  });
+
+  test('does not hide the reads under the former role ID of a contained AppRole', async () => {
+    const { thief, logIn, role } = await stealSecretId('renamed');
+    await thief.ask('secret/data/a');
+    await root.ask(`${role}/role-id`, { role_id: 'renamed-2' });
+    await logIn('renamed-2');
+    expect((await root.contain('approle/renamed')).is_resolved).toBe(false);
+  });
+
+  test.for(['alias', 'role'])("keeps a containment open while the entity's secret ID logs in: %s", async (change) => {
+    const { logIn, role, entityId, accessor } = await stealSecretId(change);
+    if (change === 'alias') await root.ask(await findAliasPath(entityId), 'DELETE');
+    else await root.ask(`${role}/role-id`, { role_id: 'changed' });
+    expect((await root.contain(entityId)).is_resolved).toBe(false);
+    await logIn(change === 'alias' ? change : 'changed');
+    await root.contain(accessor);
+    expect((await root.contain(entityId)).is_resolved).toBe(true);
+  });
+
+  test('keeps a containment open while the password of a deleted entity logs in', async () => {
+    const entityId = await (await root.hire('deleted')).lookUp('entity_id');
+    await root.ask(`identity/entity/id/${entityId}`, 'DELETE');
+    expect((await root.contain(entityId)).is_resolved).toBe(false);
+    await root.contain('login:userpass/deleted');
+    expect((await root.contain(entityId)).is_resolved).toBe(true);
+  });
+});
+
+test('lists the reads of a certificate although since spares its handovers', async () => {
+  const cert = await sign(await root.enroll('requester'), 'leaked');
+  const thief = await root.with({ cert }).obtain('auth/cert/login');
+  await thief.ask('secret/data/a');
+  await thief.ask('auth/token/revoke-self', {});
+  const { replace } = await root.contain(new X509Certificate(cert).serialNumber, { since: '0s' });
+  expect(listPaths(replace)).toEqual(['secret/data/a']);
+});
+
+test('a second entity can neither dismiss items nor release the first', async () => {
+  await root.ask('sys/auth/second', { type: 'cert' });
+  await root.ask('auth/second/certs/pki', { certificate: (await root.send('pki/ca/pem')).text, token_policies: 'all' });
+  const holder = root.with({ cert: await sign(root, 'twice') });
+  const principal = await (await holder.obtain('auth/cert/login')).lookUp('entity_id');
+  const second = await holder.obtain('auth/second/login');
+  const { review, replace } = await root.contain(principal);
+  await root.ask('sys/containment/dismiss', { principal, items: listPaths(replace) });
+  for (const client of [second, await second.obtain('auth/token/create-orphan')])
+    expect((await client.send('sys/containment/dismiss', { principal, items: listPaths(review) })).status).toBe(403);
+  expect((await second.send('sys/containment/release', { principal })).status).toBe(403);
+});
+
+test('lists a certificate from a role that briefly stored none', async () => {
+  const thief = await root.enroll('brief');
+  for (const no_store of [false, true, false]) {
+    await root.ask('pki/roles/brief', { allow_any_name: true, key_type: 'ec', ttl: '1h', no_store });
+    await sign(thief, 'brief', 'pki/sign/brief');
+  }
+  expect(listKinds(await root.contain('brief'))).toEqual(['certificate']);
+});
+
+test('a rotation does not close the account of a static role that was recreated earlier', async () => {
+  const connection_url = 'postgresql://{{username}}:{{password}}@127.0.0.1:1/shop';
+  const connection = { plugin_name: 'postgresql-database-plugin', connection_url, allowed_roles: '*' };
+  await root.ask('database/import/config/shop', { ...connection, username: 'admin', password: 'admin' });
+  const role = { db_name: 'shop', rotation_period: '1h', last_rotation_ms: Date.now() };
+  const store = (username: string, password: string) =>
+    root.ask('database/import/static-roles/app', { ...role, username, password });
+  await store('former', 'stolen');
+  await (await root.enroll('static')).ask('database/static-creds/app');
+  await root.ask('database/static-roles/app', 'DELETE');
+  await store('current', 'first');
+  await root.contain('static');
+  await store('current', 'second');
+  expect(listPaths((await root.readStatus('static')).replace)).toEqual(['database/static-creds/app']);
+});
+
+describe('an import', () => {
+  const importCertificate = async (): Promise<unknown> =>
+    root.ask('old/import/certs', { certificates: [{ certificate: await sign(root, 'old') }] });
+
+  test('reopens a containment, whose repetition lists the certificates', async () => {
+    await enable('old', 'pki');
+    await root.enroll('early');
+    expect((await root.contain('early')).is_resolved).toBe(true);
+    await importCertificate();
+    expect((await root.readStatus('early')).is_resolved).toBe(false);
+    const status = await root.contain('early');
+    expect([listKinds(status), status.evidence.problems]).toEqual([['imported-certificate'], []]);
+  });
+
+  test('is listed for a user of the mount who has lost its policy', async () => {
+    await enable('old', 'pki');
+    await importCertificate();
+    await root.ask('sys/policy/old', { policy: 'path "old/*" { capabilities = ["read"] }' });
+    await (await root.enroll('demoted', 'old')).ask('old/config/crl');
+    await root.ask('sys/policy/old', 'DELETE');
+    expect(listKinds(await root.contain('demoted'))).toEqual(['imported-certificate']);
+  });
+
+  test('of a lease reopens a containment', async () => {
+    await enable('aws', 'aws', { awaits_take_over: 'true' });
+    await root.enroll('session');
+    await root.contain('session');
+    const times = { issued_ms: Date.now(), renewed_ms: 0, expires_ms: Date.now() + 3_600_000, ttl: 3600, max_ttl: 0 };
+    const value = btoa(JSON.stringify({ ...times, renewable: false, internal_data: '{"username":"x"}', data: '{}' }));
+    await root.ask('sys/import/staged/aws', { entries: [{ key: 'leases/creds/a/x', value }] });
+    expect((await root.readStatus('session')).is_resolved).toBe(false);
+    expect(listKinds(await root.contain('session'))).toEqual(['lease']);
+  });
+
+  test('does not revive a secret ID from before a release', async () => {
+    await root.enroll('migrated');
+    await root.contain('migrated');
+    const hmac = createHmac('sha256', 'key').update('stolen').digest('hex');
+    const credentials = [{ hmac, accessor: 'old', created_ms: 1000, expires_ms: 0, num_uses: 0 }];
+    await root.ask('auth/approle/import/secret-ids/migrated', { hmac_secret: 'key', credentials });
+    await root.ask('sys/containment/release', { principal: 'migrated' });
+    const login = { role_id: 'migrated-id', secret_id: 'stolen' };
+    expect((await root.with({ token: '' }).send('auth/approle/login', login)).status).toBe(403);
+  });
+});
