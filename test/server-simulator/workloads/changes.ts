@@ -96,7 +96,8 @@ function enterNamespace(world: World): World {
     (send: World['read']): World['read'] =>
     (path, data, options) =>
       send(path, data, { namespace, ...options });
-  return { ...world, namespace, call, read: bind(world.read), write: bind(world.write), remove: bind(world.remove) };
+  const requests = { call, read: bind(world.read), write: bind(world.write), remove: bind(world.remove) };
+  return Object.assign(Object.create(world), requests, { namespace });
 }
 
 async function declareServices(world: World): Promise<Deliveries> {

@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import type { CredentialStore } from '@lockstep/contract/credential-store';
 import type { Decision, MountView } from '@lockstep/contract/engine';
 import { appendOwnLink, createLink } from '@lockstep/contract/provenance';
@@ -45,13 +44,4 @@ export function getSecretIdLinks(
   { links, accessor, uid }: Pick<IssuedSecretId, 'links' | 'accessor' | 'uid'>,
 ): readonly Link[] {
   return appendOwnLink(links, createLink(deriveSecretIdPrincipal(mount, accessor), links.at(-1)?.timeMs ?? 0, [uid]));
-}
-
-/**
- * Replaces the last group of a UUID with a hash of its other groups and of a login's principal. The accessor of a secret ID
- * then leads to the recorded uses after its deletion.
- */
-export function stampSecretIdAccessor(accessor: string, loginPrincipal: string): string {
-  const start = accessor.slice(0, -12);
-  return start + hash('sha256', start + loginPrincipal).slice(0, 12);
 }

@@ -13,8 +13,8 @@ import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from '
 import { generatedIdBytes } from './limits.ts';
 import type { SecretIdFieldValues } from './secret-id-fields.ts';
 import { readSecretId } from './secret-id-record.ts';
-import { getSecretIdLinks, stampSecretIdAccessor } from './credential-store.ts';
-import { deriveLoginPrincipal } from '../token/links.ts';
+import { getSecretIdLinks } from './credential-store.ts';
+import { deriveLoginPrincipal, stampSecretIdAccessor } from '../token/links.ts';
 
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.

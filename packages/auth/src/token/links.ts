@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
 import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
 import {
@@ -107,4 +108,13 @@ export function deriveSecretIdPrincipal(
   accessor: string,
 ): string {
   return derivePrincipal(namespace, 'secret-id', `${id}/${accessor}`);
+}
+
+/**
+ * Replaces the last group of a UUID with a hash of its other groups and of a login's principal. The accessor of a secret ID
+ * then leads to the recorded uses after its deletion.
+ */
+export function stampSecretIdAccessor(accessor: string, loginPrincipal: string): string {
+  const start = accessor.slice(0, -12);
+  return start + hash('sha256', start + loginPrincipal).slice(0, 12);
 }

@@ -1,6 +1,5 @@
 // A login gets another entity when its alias is moved or deleted, or when its role ID changes. The identity store then no
 // longer relates the two, but the recorded logins do. See "Other entities" in docs/design/containment.md.
-import { stampSecretIdAccessor } from '@lockstep/auth/approle/credential-store';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
@@ -13,7 +12,7 @@ import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, listLogins } from './items.ts';
 import { createEntityItem } from './other-entities.ts';
 import { getStore } from './store.ts';
-import { deriveSecretIdPrincipal } from '@lockstep/auth/token/links';
+import { deriveSecretIdPrincipal, stampSecretIdAccessor } from '@lockstep/auth/token/links';
 
 /** Yields the ID of each entity as which a contained secret ID may have logged in. */
 export async function* scanSecretIdEntities(

@@ -1,8 +1,7 @@
 // Finds deleted principals by their recorded callers. See "Ended credentials" in docs/design/containment.md.
-import { stampSecretIdAccessor } from '@lockstep/auth/approle/credential-store';
 import { formatMetadataAlias } from '@lockstep/auth/roles/role-name';
 import { readStampMs } from '@lockstep/auth/token/generate-token';
-import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import { deriveLoginPrincipal, stampSecretIdAccessor } from '@lockstep/auth/token/links';
 import { readSalt } from '@lockstep/auth/token/token-id';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal } from '@lockstep/contract/provenance';
