@@ -15,7 +15,7 @@ export interface EngineEdges {
   readonly findTrust?: (call: Call) => Promise<(role: string) => Trust>;
   /** Lists the signed credentials that the mount issues. */
   readonly listIssuances?: (call: Call) => Promise<readonly Issuance[]>;
-  /** Yields the keys that sign any input. They can be many, so only a login of their namespace with `hasStaticKeys` reads them. */
+  /** Yields the keys that sign any input. They can be many, so only a login with `hasStaticKeys` reads them. */
   readonly iterateSigningKeys?: (call: Call) => AsyncIterable<Issuance>;
 }
 
@@ -31,6 +31,8 @@ export interface EdgeRequest {
   readonly conditionPath?: string;
   /** The default is a write. */
   readonly isRead?: boolean;
+  /** True if the request needs no token, so that its senders are unknown. */
+  readonly isPublic?: boolean;
   readonly needsSudo?: boolean;
   /** The request must be able to set one of these fields. */
   readonly fields?: readonly string[];
@@ -49,6 +51,9 @@ export interface Trust {
 export interface Issuance extends Omit<Trust, 'hasStaticKeys'> {
   readonly requests: readonly EdgeRequest[];
 }
+
+/** The signer of a key that derives an Ed25519 key from each context. Any listed Ed25519 key may be one of those. */
+export const derivedKeySigner = 'derived:ed25519';
 
 /** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */
 export function identifyJwk({ n, x }: { readonly n?: string; readonly x?: string }): string {

@@ -4,9 +4,16 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
 import { findIssuerById } from './issuers/load-issuer.ts';
 import { issuerPrefix } from './keys.ts';
+import { getAcmeConfig } from './acme/acme-config.ts';
 
 /** The settings with which a client can obtain certificates without one of the issuing routes. */
 const settingsPaths = ['config/acme', 'delegations/+'];
+const acmeOrder: EdgeRequest = {
+  kind: 'can-issue',
+  path: 'acme/new-order',
+  action: 'order a certificate for',
+  isPublic: true,
+};
 
 /** Each issuing route leads to the logins that trust one of the mount's issuers, or a CA above it. */
 export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issues'>[]): EngineEdges {
@@ -23,7 +30,13 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
         if (issuer === undefined || issuer.record.keyId === '') continue;
         for (const { der } of issuer.chain) for (const id of listKeyIdentifiers(der)) signers.add(id);
       }
-      return [{ signers: [...signers], requests }];
+      const { isEnabled, eabPolicy } = getAcmeConfig(state);
+      return [
+        {
+          signers: [...signers],
+          requests: requests.concat(isEnabled && eabPolicy === 'not-required' ? acmeOrder : []),
+        },
+      ];
     },
   };
 }

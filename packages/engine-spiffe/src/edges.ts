@@ -28,6 +28,14 @@ const roleWrite: EdgeRequest = {
   condition: 'it can also mint with that role',
 };
 
+const configWrite: EdgeRequest = {
+  kind: 'can-redefine',
+  path: 'config',
+  action: 'change the SPIFFE authority of',
+  condition: 'it can issue from the new parent, and the login follows the bundle',
+  fields: ['parent'],
+};
+
 async function listIssuances(call: Call): Promise<readonly Issuance[]> {
   const config = findConfig(call.state);
   const bundle = config && (await findTrustBundle(call, config.trustDomain));
@@ -63,7 +71,7 @@ async function listIssuances(call: Call): Promise<readonly Issuance[]> {
       requests: [{ kind: 'can-redefine', path: `federation/${domain}`, action: 'replace the trust bundle of' }],
     });
   }
-  return [...issuances, { signers: Object.values(byRoute).flat(), requests: [roleWrite] }];
+  return [...issuances, { signers: Object.values(byRoute).flat(), requests: [roleWrite, configWrite] }];
 }
 
 /** Lists the SPIFFE IDs of a role. A segment that depends on the caller or on a glob becomes `+`. */

@@ -3,7 +3,7 @@ import type { EngineInventory, Exposure, ObjectType } from '@lockstep/contract/i
 import { keySettingsPrefix } from './keys.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import type { Call } from '@lockstep/contract/engine';
-import { type EdgeRequest, identifyKey, type Issuance } from '@lockstep/contract/engine-edges';
+import { derivedKeySigner, type EdgeRequest, identifyKey, type Issuance } from '@lockstep/contract/engine-edges';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { loadPublicKey } from './usable-key.ts';
 
@@ -44,6 +44,11 @@ async function* iterateSigningKeys({ state }: Call): AsyncGenerator<Issuance> {
       ),
       ...exports.map((path) => ({ ...keyExport, path })),
     ];
+    if (settings.isDerived && settings.keyType === 'ed25519') {
+      const condition = 'the login lists a key that derives from this one';
+      yield { signers: [derivedKeySigner], requests: requests.map((request) => ({ condition, ...request })) };
+      continue;
+    }
     for (let number = getOldestVersion(settings); number <= settings.latestVersion; number++) {
       const version = readKeyVersion(state, name, number);
       yield { signers: version?.publicKey.length ? identifyKey(loadPublicKey(version)) : [], requests };

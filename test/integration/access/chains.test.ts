@@ -7,7 +7,7 @@ import type {
   UnusedReport,
 } from '@lockstep/contract/access-reports';
 import { mountableEngines } from '@lockstep/server/apply/mount-engines';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
@@ -112,6 +112,7 @@ describe('who can', () => {
     ['spiffe/role/other/*', 'update', undefined],
     ['spiffe/role/hosts-web/*', 'update', undefined],
     ['spiffe/role/hosts-web/*', 'update sudo', 'mint an SVID for shop-orders'],
+    ['spiffe/config', 'update', 'change the SPIFFE authority of app?'],
     ['pki/sign/web', 'update', 'issue a certificate for app?'],
     ['pki/sign/service-shop-orders', 'update', undefined],
     ['identity/oidc/token/own', 'read', 'obtain an identity token for app?'],
@@ -156,9 +157,21 @@ describe('who can', () => {
     expect(JSON.stringify(await reportPath(root.in('shop')))).not.toContain(`"${name}"`);
   });
 
-  test('includes whoever can add a node', async () => {
-    const name = await createGroup(root, rule('sys/cluster/invite', 'update sudo'));
-    expect(findChain(await reportPath(root.in('shop')), name)).toBe('invite a node?');
+  test.each([
+    ['sys/cluster/invite', 'invite a node?'],
+    ['sys/storage/raft/snapshot', 'restore a snapshot?'],
+    ['sys/storage/raft/snapshot-force', 'restore a snapshot?'],
+    ['sys/plugins/catalog/auth/new', 'register a plugin?'],
+    ['sys/forwarding/mounts/*', 'configure a migration?'],
+  ])('counts %s as administration', async (path, expected) => {
+    const name = await createGroup(root, rule(path, 'update sudo'));
+    expect(findChain(await reportPath(root.in('shop')), name)).toBe(expected);
+  });
+
+  test('states that a namespace is locked', async () => {
+    await root.write('sys/namespaces/api-lock/lock/shop');
+    onTestFinished(async () => void (await root.write('sys/namespaces/api-lock/unlock/shop')));
+    expect(findChain(await reportPath(root, `shop/${secret}`), 'host-web-1')).toBe('run shop-orders?');
   });
 
   test('follows a templated rule for the entity that it fits', async () => {
@@ -194,6 +207,18 @@ describe('who can', () => {
       'invite a host to web > run shop-orders',
     ]);
     expect(JSON.stringify(own)).not.toMatch(/"namespace":"(other\/)?"/);
+  });
+
+  test('has an edge for each route of an engine that issues credentials', async () => {
+    const paths = mountableEngines.flatMap(({ class: type, kind, routes }) =>
+      routes
+        .filter(({ issues }) => issues !== undefined)
+        .map(({ path }) => `${type === 'auth' ? 'auth/' : ''}${kind}/${path.replaceAll(/:\w+/g, 'app')}`),
+    );
+    const names = await Promise.all(paths.map((path) => createGroup(admin, rule(path, 'read update sudo'))));
+    const report = await reportPath(admin);
+    expect(paths).toContain('pki/issue/app');
+    expect(paths.filter((_, at) => findChain(report, names[at] ?? '') === undefined)).toEqual([]);
   });
 
   test('knows the edges of each built-in auth method', () => {
@@ -265,6 +290,91 @@ describe('trust', () => {
     expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
   });
 
+  test.each([false, true])("leads from another namespace's transit key (derived: %s)", async (derived) => {
+    const [tenant, other] = [await createTenant('jwt'), await createTenant('jwt', 'transit')];
+    await other.write('transit/keys/jwt', { type: 'ed25519', derived });
+    const x = String(await other.read('data.keys.1.public_key', 'transit/keys/jwt?context=YWJj'));
+    const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' });
+    await tenant.write('auth/jwt/config', { jwt_validation_pubkeys: [key.export({ type: 'spki', format: 'pem' })] });
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
+    const name = await createGroup(other, rule('transit/sign/jwt', 'update'));
+    expect(findChain(await reportPath(root.in(tenant.namespace), 'kv/secret'), name)).toBe('sign a JWT for app?');
+    expect(JSON.stringify(await reportPath(tenant, 'kv/secret'))).not.toContain(other.namespace);
+  });
+
+  test.each([
+    ['entity.metadata.team', 'identity/entity/name/*', 'metadata'],
+    ['entity.name', 'identity/entity/id/*', 'name'],
+    ['entity.aliases.ACCESSOR.custom_metadata.team', 'identity/entity-alias/id/*', 'custom_metadata'],
+    ['entity.aliases.ACCESSOR.metadata.team', 'auth/approle/role/app/secret-id', 'metadata'],
+    ['groups.names.staff.metadata.team', 'identity/group/name/staff', 'metadata'],
+    ['groups.ids.1.name', 'identity/group/id/*', 'name'],
+  ])('leads from a write of %s only if a template uses it', async (attribute, path, field) => {
+    const tenant = await createTenant('approle');
+    const name = await createGroup(tenant, rule(path, 'update', `allowed_parameters = { ${field} = [] }`));
+    expect(findChain(await reportPath(tenant, 'kv/secret'), name)).toBeUndefined();
+    const used = attribute.replace('ACCESSOR', String(await tenant.read('data.accessor', 'sys/auth/approle')));
+    await createGroup(tenant, rule(`kv/{{ identity.${used} }}`, 'read'));
+    expect(findChain(await reportPath(tenant, 'kv/secret'), name)).toBe('set a value of a policy template?');
+  });
+
+  test('follows a templated rule before the first login, with the name of a user', async () => {
+    const tenant = await createTenant('jwt');
+    await tenant.write('sys/auth/userpass', { type: 'userpass' });
+    await tenant.write('auth/token/roles/ann', { allowed_policies: 'reader' });
+    for (const type of ['jwt', 'userpass']) {
+      const alias = `identity.entity.aliases.${await tenant.read('data.accessor', `sys/auth/${type}`)}`;
+      await tenant.write(`sys/policies/acl/${type}`, { policy: rule(`auth/token/create/{{${alias}.name}}`, 'update') });
+      await tenant.write(`auth/jwt/role/${type}`, { ...jwtRole, token_policies: type });
+    }
+    for (const name of ['ann', 'bob'])
+      await tenant.write(`auth/userpass/users/${name}`, { password: 'long-password', token_policies: 'userpass' });
+    const { indirect } = await reportPath(tenant, 'kv/secret');
+    const chains = indirect.items.filter(({ principal }) => principal.kind === 'role');
+    expect(chains.map((chain) => `${chain.principal.path}: ${formatChain(chain)}`).sort()).toEqual([
+      'auth/jwt/role/jwt: create a token with ann?',
+      'auth/userpass/users/ann: create a token with ann?',
+    ]);
+  });
+
+  test('drops a denial through a token role without policy lists, in both reports', async () => {
+    const tenant = await createTenant('jwt');
+    await tenant.write('auth/token/roles/plain');
+    const creator = await createGroup(tenant, rule('auth/token/create/plain', 'update') + rule('sys/tools/*', 'read'));
+    const denied = await createGroup(tenant, rule('kv/secret', 'deny'));
+    const listChains = async (...token_policies: readonly string[]) => {
+      await tenant.write('auth/jwt/role/app', { ...jwtRole, token_policies });
+      const { data } = await tenant.write('sys/access/principal', { name: 'auth/jwt/role/app', kind: 'role' });
+      return (data as PrincipalReport).can_become.items.map(formatChain).filter((one) => one.includes('only'));
+    };
+    expect(await listChains('reader', creator)).toEqual([]);
+    expect.soft(await listChains('reader', creator, denied)).toEqual(['create a token with only reader?']);
+    expect(findChain(await reportPath(tenant, 'kv/secret'), 'app')).toBe('create a token with only reader?');
+  });
+
+  async function expectPublic(tenant: Session, path: string): Promise<void> {
+    const { are_chains_complete: isComplete, notes } = await reportPath(tenant, 'kv/secret');
+    expect([isComplete, notes.join()]).toEqual([false, expect.stringContaining(`${path} without a token`)]);
+    expect(await reportPath(tenant, 'kv/other')).toMatchObject({ are_chains_complete: true });
+  }
+
+  test('does not know the clients of ACME without account binding', async () => {
+    const tenant = await createTenant('cert', 'pki');
+    const certificate = await tenant.writeFor('data.certificate', 'pki/root/generate/internal', ca);
+    await tenant.write('auth/cert/certs/app', { ...reader, certificate });
+    await tenant.write('pki/config/cluster', { path: `${node.http}/v1/${tenant.namespace}pki` });
+    await tenant.write('pki/config/acme', { enabled: true, eab_policy: 'new-account-required' });
+    expect(await follow(tenant, 'pki/acme/new-eab')).toBe('issue a certificate for app?');
+    await tenant.write('pki/config/acme', { eab_policy: 'not-required' });
+    await expectPublic(tenant, 'pki/acme/new-order');
+  });
+
+  test('does not know the clients of an AppRole without secret IDs', async () => {
+    const tenant = await createTenant('approle');
+    await tenant.write('auth/approle/role/app', { ...reader, bind_secret_id: false, token_bound_cidrs: '127.0.0.1' });
+    await expectPublic(tenant, 'auth/approle/login');
+  });
+
   test('leads from identity tokens to a login with the URL of their keys', async () => {
     await root.write('sys/auth/url', { type: 'jwt' });
     await root.write('auth/url/config', { jwks_url: `${node.http}/v1/shop/identity/oidc/.well-known/keys` });
@@ -318,6 +428,20 @@ describe('trust', () => {
       ).status,
     ).toBe(200);
     expect(await follow(tenant, 'auth/jwt/config')).toBe('configure the auth method of app?');
+  });
+
+  test.each([
+    ['sys/remount', { from: 'auth/approle', to: 'auth/moved' }],
+    ['auth/approle/role/hosts-web', { alias_from_metadata: 'other' }],
+  ])("states that a write of %s blocks a group's invitations", async (changed, change) => {
+    const [tenant, path] = [await root.createTenant(`hosts-${++groups}`), 'sys/hosts/groups/web/invite'];
+    await prepareNamespace(tenant);
+    const name = await createGroup(tenant, rule(path, 'update'));
+    const inviter = await tenant.createToken({ policies: name });
+    await inviter.write(path, { name: 'first' });
+    await tenant.write(changed, change);
+    expect((await inviter.call('POST', path, { name: 'second' })).status).toBe(400);
+    expect(findChain(await reportPath(tenant, 'sys/hosts/self'), name)).toBe('invite a host to web?');
   });
 
   test('does not lead from a mount that has a CA without its key', async () => {

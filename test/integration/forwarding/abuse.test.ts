@@ -211,3 +211,10 @@ test('an unauthenticated client adds nothing to the journal but an ACME revocati
   expect((await node.call('PUT', 'pki/roles/a', { token: 'junk' })).status).toBe(500);
   expect((await fetchData('GET', `sys/forwarding/journal/pki?cursor=${cursor}`)).paths).toEqual(['acme/revoke-cert']);
 });
+
+test('an access report does not know who can log in at the source Vault', async () => {
+  const listNotes = async () => String((await node.data('GET', 'sys/access/path?path=secret/a'))['notes']);
+  expect(await listNotes()).toMatch(/through auth\/userpass\/.*through sys\/forwarding/);
+  await node.call('DELETE', 'sys/forwarding');
+  expect(await listNotes()).not.toContain('unknown');
+});

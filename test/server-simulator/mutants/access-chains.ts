@@ -22,6 +22,12 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/reports/request-rules.ts', from: 'yield spelled;', to: 'continue;' }],
   },
   {
+    name: 'graph-omits-child-tokens-of-roles',
+    invariant: 'who-can/missing',
+    workloads: ['access-chains'],
+    patches: [{ module: '/reports/chain-steps.ts', from: "if (kind === 'token-role' &&", to: 'if (false &&' }],
+  },
+  {
     name: 'graph-ignores-reserved-roles',
     invariant: 'who-can/false-chain',
     workloads: ['access-chains'],

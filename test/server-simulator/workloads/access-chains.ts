@@ -12,10 +12,13 @@ const [secret, servicePath, invitePath] = ['kv/prize', 'sys/services/app', 'sys/
 const definition = { owner: 'team', runs_on: { hosts: 'web' }, env: { API: secret } };
 const roles = ['a', 'b', 'c'];
 const hostMintPath = 'spiffe/role/hosts-web/mintjwt';
+/** Its tokens have their creator's policies, but no entity, and so lose the entity's denial. */
+const orphanPath = 'auth/token/create/orphan';
 const requests = [
   // A policy may spell a role's name in another case.
   ...['a', 'B', 'C'].map((name) => `auth/approle/role/${name}/secret-id`),
   'auth/token/create/minted',
+  orphanPath,
   'spiffe/role/minted/mintjwt',
   hostMintPath,
   invitePath,
@@ -83,12 +86,13 @@ async function createRoles(world: World, random: SeededRandom): Promise<Readonly
   const draw = (): string => random.pick([...requests, secret, secret]);
   for (const name of [...roles, 'minted', 'added'])
     await write(`sys/policies/acl/${name}`, {
-      policy: `${allowTeam(draw(), draw()).policy}\npath "auth/approle/role/+/role-id" { capabilities = ["read"] }`,
+      policy: `${allowTeam(draw(), draw(), random.pick([orphanPath, 'kv/idle'])).policy}\npath "auth/approle/role/+/role-id" { capabilities = ["read"] }`,
     });
   await write('sys/policies/acl/denied', {
     policy: `path "${random.pick([secret, draw()])}" { capabilities = ["deny"] }`,
   });
   await write('auth/token/roles/minted', { allowed_policies: 'minted', orphan: random.chance(0.5) });
+  await write('auth/token/roles/orphan', { orphan: true });
   await write('spiffe/role/minted', { template: '/minted' });
   await write('auth/spiffe/role/minted', {
     workload_id_patterns: random.pick(['minted', '*', 'other']),

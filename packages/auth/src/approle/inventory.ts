@@ -38,6 +38,8 @@ function listRoleRequests(name: string, role: JsonObject): readonly EdgeRequest[
   const roleId = `role/${name}/role-id`;
   if (role['bind_secret_id'] === false)
     return [
+      // The role ID is the name of the entity's alias, so many responses have it.
+      { kind: 'can-issue', path: 'login', action: 'log in with only the role ID of', isPublic: true },
       { kind: 'can-issue', path: roleId, action: 'read the role ID of', isRead: true },
       { kind: 'can-redefine', path: roleId, action: 'set the role ID of' },
     ];

@@ -1,5 +1,6 @@
 import {
   declareTrustSettings,
+  derivedKeySigner,
   type EngineEdges,
   identifyIssuerUrl,
   identifyKey,
@@ -13,7 +14,9 @@ export const edges: EngineEdges = {
     const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
     const signers = [
       ...[discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '').map(identifyIssuerUrl),
-      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) => identifyKey(key)),
+      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) =>
+        identifyKey(key).concat(key.asymmetricKeyType === 'ed25519' ? derivedKeySigner : []),
+      ),
     ];
     return () => ({ signers, hasStaticKeys: publicKeys.length > 0 });
   },

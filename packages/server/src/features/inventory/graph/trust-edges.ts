@@ -10,20 +10,24 @@ import { type AccessEdge, type AccessNode, buildRequestEdge, type EdgeContext } 
 import { createRequesterCall } from '../../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../../request/resolution.ts';
 import { listMountedEngines, resolveMount } from '../../../request/resolve-mount.ts';
-import type { Scope } from '../../../request/scope.ts';
+import { readScope, type Scope } from '../../../request/scope.ts';
 import { getScanState, scanScopes } from '../credentials.ts';
 import { type Grant, readRoleIndex } from '../grants.ts';
 
-/** Maximum number of issuers, and of their SPIFFE IDs, that one graph reads. Further ones are reported as unknown. */
+/** Maximum number of SPIFFE IDs that a graph reads in one namespace, and in its search of all. Further ones are reported as unknown. */
 const issuerUnitsMax = 200_000;
 /** Reading a mount's keys costs about as much as this many SPIFFE IDs. */
 const unitsPerMount = 40;
-/** Maximum number of key versions that one graph reads in a namespace. Further ones are reported as unknown. */
-const signingKeysMax = 20_000;
+const unitsPerKeyVersion = 10;
 
 interface Issuer extends Issuance {
   readonly scope: Scope;
   readonly mountPath: string;
+}
+
+interface IssuerIndex {
+  readonly bySigner: Map<string, Issuer[]>;
+  units: number;
 }
 
 const isLiteral = (id: string): boolean => !/[+*]/.test(id);
@@ -40,9 +44,13 @@ export async function* iterateTrustEdges(
   const trust = trusts?.get(isAlias ? mount.view.path : login.path);
   if (trust === undefined || trust.signers.length === 0) return;
   const accepted = isAlias && login.startsWith('spiffe://') ? [login] : trust.spiffeIds;
-  const issuers = await context.readOnce(readIssuers, context.top);
-  const keys = trust.hasStaticKeys ? await context.readOnce(readSigningKeys, to.scope) : undefined;
-  for (const issuer of new Set(trust.signers.flatMap((id) => [issuers.get(id) ?? [], keys?.get(id) ?? []].flat()))) {
+  const indexes = [
+    ...(await listIssuers(context, to.scope)),
+    ...(trust.hasStaticKeys ? await listSigningKeys(context, to.scope) : []),
+  ];
+  for (const issuer of new Set(
+    trust.signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? [])),
+  )) {
     await context.pace();
     const ids = (await selectIds(context, issuer, accepted))?.filter(
       (id) => !isOtherService(context, issuer.scope, id, { mount: mount.view, name: isAlias ? undefined : login.name }),
@@ -129,49 +137,62 @@ async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyM
   return trusts;
 }
 
-/** Returns the issuers of a namespace and its descendants, by signer. */
-async function readIssuers(context: EdgeContext, top: Scope): Promise<ReadonlyMap<string, readonly Issuer[]>> {
-  const { runtime } = context;
-  const bySigner = new Map<string, Issuer[]>();
-  let units = 0;
-  for await (const scope of scanScopes(runtime, top))
-    for (const { path, engine } of listMountedEngines(runtime, scope)) {
-      const list = engine.inventory?.edges?.listIssuances;
-      const view = list && resolveMount(runtime, scope, 'read', path)?.view;
-      if (list === undefined || view === undefined) continue;
+const listIssuers = createIndexReader('listIssuances');
+const listSigningKeys = createIndexReader('iterateSigningKeys');
+
+type IssuerSource = 'listIssuances' | 'iterateSigningKeys';
+
+/** Returns a function that lists the indexes for a namespace's logins. No other namespace can displace its lineage's issuers. */
+function createIndexReader(
+  source: IssuerSource,
+): (context: EdgeContext, scope: Scope) => Promise<readonly IssuerIndex[]> {
+  const readOwn = (context: EdgeContext, scope: Scope): Promise<IssuerIndex> => readIssuers(context, scope, source);
+  const readAll = async (context: EdgeContext, top: Scope): Promise<IssuerIndex> => {
+    const all: IssuerIndex = { bySigner: new Map(), units: 0 };
+    for await (const scope of scanScopes(context.runtime, top)) {
       await context.pace();
-      units += unitsPerMount;
-      if (units > issuerUnitsMax) {
-        context.unknownPaths.push({ kind: 'path', scope, name: path });
-        return bySigner;
+      if (all.units > issuerUnitsMax) {
+        context.unknownPaths.push({ kind: 'namespace', scope, name: '' });
+        break;
       }
-      for (const issuance of await list(createRequesterCall(runtime, context.requester, view))) {
-        units += issuance.spiffeIds?.length ?? 0;
-        addIssuer(bySigner, { ...issuance, scope, mountPath: path });
-      }
+      const { bySigner, units } = await context.readOnce(readOwn, scope);
+      all.units += units;
+      for (const [id, issuers] of bySigner) for (const issuer of issuers) addIssuer(all, id, issuer);
     }
-  return bySigner;
+    return all;
+  };
+  return async ({ runtime, readOnce, top }, scope) => {
+    const all = await readOnce(readAll, top);
+    const lineage = all.units > issuerUnitsMax ? [...scope.ancestors, scope.id].slice(top.ancestors.length) : [];
+    const indexes = [all];
+    for (const id of lineage) indexes.push(await readOnce(readOwn, readScope(runtime, id)));
+    return indexes;
+  };
 }
 
-async function readSigningKeys(context: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, readonly Issuer[]>> {
+async function readIssuers(context: EdgeContext, scope: Scope, source: IssuerSource): Promise<IssuerIndex> {
   const { runtime } = context;
-  const bySigner = new Map<string, Issuer[]>();
-  let count = 0;
+  const index: IssuerIndex = { bySigner: new Map(), units: 0 };
   for (const { path, engine } of listMountedEngines(runtime, scope)) {
-    const iterate = engine.inventory?.edges?.iterateSigningKeys;
-    const view = iterate && resolveMount(runtime, scope, 'read', path)?.view;
-    if (iterate === undefined || view === undefined) continue;
-    for await (const issuance of iterate(createRequesterCall(runtime, context.requester, view))) {
+    const list = engine.inventory?.edges?.[source];
+    const view = list && resolveMount(runtime, scope, 'read', path)?.view;
+    if (list === undefined || view === undefined) continue;
+    await context.pace();
+    index.units += unitsPerMount;
+    for await (const issuance of await list(createRequesterCall(runtime, context.requester, view))) {
       await context.pace();
-      if (++count > signingKeysMax) break;
-      addIssuer(bySigner, { ...issuance, scope, mountPath: path });
+      index.units += source === 'listIssuances' ? (issuance.spiffeIds?.length ?? 0) : unitsPerKeyVersion;
+      if (index.units > issuerUnitsMax) {
+        context.unknownPaths.push({ kind: 'path', scope, name: path });
+        return index;
+      }
+      const issuer = { ...issuance, scope, mountPath: path };
+      for (const id of new Set(issuer.signers)) addIssuer(index, id, issuer);
     }
-    if (count > signingKeysMax) context.unknownPaths.push({ kind: 'path', scope, name: path });
   }
-  return bySigner;
+  return index;
 }
 
-function addIssuer(bySigner: Map<string, Issuer[]>, issuer: Issuer): void {
-  for (const id of new Set(issuer.signers))
-    if (bySigner.get(id)?.push(issuer) === undefined) bySigner.set(id, [issuer]);
+function addIssuer({ bySigner }: IssuerIndex, id: string, issuer: Issuer): void {
+  if (bySigner.get(id)?.push(issuer) === undefined) bySigner.set(id, [issuer]);
 }

@@ -3,24 +3,27 @@ import type { ChainStep, PrincipalReport } from '@lockstep/contract/access-repor
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { readGroup } from '@lockstep/auth/identity/read-identity';
-import { rootPolicyName } from '@lockstep/policy/built-in';
+import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import type { AccessNode } from '../../../request/access-edges.ts';
 import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
-import { type ChainTarget, readTarget, searchWithinLimits, takeStep } from './chain-steps.ts';
+import { type ChainTarget, iterateChildTokens, readTarget, searchWithinLimits, takeStep } from './chain-steps.ts';
 import { listRelatives, type ReportContext } from './context.ts';
 import { type Candidate, resolveCandidateAccess } from './holders.ts';
 import { indexedRulesMax, searchedNamespacesMax } from './limits.ts';
 import { PageCollector } from './pages.ts';
 import { listAllowingPolicies, type RequestEdge } from './request-rules.ts';
 import {
+  type Access,
   getPolicyKey,
   iterateEntities,
   iterateGroups,
   listOptionalPolicies,
   listRolePolicies,
   readRoles,
+  resolveAccess,
 } from './subjects.ts';
 import { listPoliciesIn } from './policy-uses.ts';
+import { listSamplePaths } from './evaluate-use.ts';
 
 export type Actor = Pick<Candidate, 'subject' | 'role' | 'group'>;
 type Steps = readonly ChainStep[];
@@ -36,11 +39,11 @@ export async function findObtainable(
   scope: Scope,
   starts: readonly Actor[],
 ): Promise<Pick<PrincipalReport, 'can_become' | 'are_chains_complete'>> {
-  const { found, isComplete } = await searchObtainable(context, scope, starts);
+  const { found, childChains, isComplete } = await searchObtainable(context, scope, starts);
   const page = new PageCollector<{ readonly steps: Steps }>(context.range, ({ steps }) =>
     steps.at(-1)?.to === null ? -1 : Number(!isCertain(steps)),
   );
-  for (const steps of found.values()) page.add({ steps });
+  for (const steps of [...found.values(), ...childChains]) page.add({ steps });
   return { can_become: page.toPage(), are_chains_complete: isComplete };
 }
 
@@ -51,11 +54,14 @@ export async function searchObtainable(
   starts: readonly Actor[],
 ): Promise<{
   readonly found: ReadonlyMap<ChainTarget, Steps>;
+  /** The chains to child tokens that have more access than their parents. */
+  readonly childChains: Iterable<Steps>;
   readonly actors: readonly Actor[];
   readonly isComplete: boolean;
 }> {
   const queue = starts.map((actor): readonly [Actor, Steps] => [actor, []]);
   const found = new Map<ChainTarget, Steps>();
+  const children: ChildTokens = { actors: [], chains: new Map() };
   const isComplete = await searchWithinLimits(context, async (count) => {
     if (starts.some(({ subject }) => subject.policies.includes(rootPolicyName))) return;
     const index = await indexEdges(context, scope, count);
@@ -77,8 +83,50 @@ export async function searchObtainable(
         found.set(target, steps);
         for (const next of actors) queue.push([next, steps]);
       }
+    for (const entry of queue) await addChildTokens(context, entry, children, count);
   });
-  return { found, actors: queue.map(([actor]) => actor), isComplete };
+  const actors = [...queue.map(([actor]) => actor), ...children.actors];
+  return { found, childChains: children.chains.values(), actors, isComplete };
+}
+
+interface ChildTokens {
+  readonly actors: Actor[];
+  /** By the key of the policy that the child keeps. */
+  readonly chains: Map<string, Steps>;
+}
+
+/** The children need no search of their own, because `takeStep` also checks their requests. */
+async function addChildTokens(
+  context: ReportContext,
+  [actor, before]: readonly [Actor, Steps],
+  { actors, chains }: ChildTokens,
+  count: () => Promise<void>,
+): Promise<void> {
+  await context.pace();
+  const { scope, entityId, policies } = actor.subject;
+  const access = resolveCandidateAccess(context, actor, scope);
+  if (access === undefined) return;
+  for await (const child of iterateChildTokens(context, { access, entityId })) {
+    await count();
+    actors.push({ subject: child.subject, role: undefined });
+    const key = getPolicyKey(scope, child.subject.policies.join());
+    if (child.step.to === null || chains.has(key)) continue;
+    // The rules of the default policy override every broad wildcard, which is not worth a chain.
+    const kept = policies.filter((name) => name === defaultPolicyName || child.subject.policies.includes(name));
+    const compared = resolveAccess(context.current, { ...child.subject, policies: kept }, scope);
+    if (compared && (await exceeds(context, compared, access))) chains.set(key, [...before, child.step]);
+  }
+}
+
+/** Reports whether a child has a capability that its parent lacks, at the path of one of the parent's rules. */
+async function exceeds({ pace, visibility }: ReportContext, child: Access, parent: Access): Promise<boolean> {
+  for (const path of listSamplePaths(parent, '')) {
+    await pace();
+    const held = parent.acl.capabilities(path);
+    const gains = child.acl.capabilities(path).some((name) => name !== 'deny' && !held.includes(name));
+    if (gains && visibility.showsPath(parent.scope, path)) return true;
+  }
+  return false;
 }
 
 async function* iterateRequests(context: ReportContext, index: ReadonlyMap<NamespaceId, EdgesByPolicy>, actor: Actor) {

@@ -4,18 +4,22 @@ import type { ChainStep, ObjectReference } from '@lockstep/contract/access-repor
 import { LockstepError } from '@lockstep/contract/errors';
 import { getStringArrayField } from '@lockstep/contract/json';
 import { serviceRolePrefix } from '@lockstep/service/names';
-import type { AccessNode } from '../../../request/access-edges.ts';
+import type { AccessNode, EdgeContext } from '../../../request/access-edges.ts';
 import { readIdentity } from '../../../request/authenticate.ts';
 import { readMfaConstraints } from '../../../request/login/mfa-constraints.ts';
 import { findServiceRetirement } from '../../../request/service-links.ts';
-import type { Grant } from '../grants.ts';
+import { type Grant, readRoleIndex } from '../grants.ts';
 import { readMounts } from '../graph/trust-edges.ts';
 import { isEntityContained } from '../holder.ts';
 import type { ReportContext } from './context.ts';
 import { chainChecksMax, chainSearchMsMax } from './limits.ts';
-import { referToEntity, referToGroup, referToRole } from './references.ts';
+import { referToEntity, referToGroup, referToPolicy, referToRole } from './references.ts';
 import { type AllowedRequest, findAllowedRequest, type RequestEdge } from './request-rules.ts';
-import { type Access, readRoles, resolveAccess } from './subjects.ts';
+import { type Access, readRoles, resolveAccess, type Subject } from './subjects.ts';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { listEnclosingTenants, type Scope } from '../../../request/scope.ts';
+import { fitRoleAccess } from './role-templates.ts';
 
 /** A visible role, entity, group or namespace, with the requests that lead to it. */
 export interface ChainTarget {
@@ -29,6 +33,8 @@ export interface ChainTarget {
   readonly hostRole: string | undefined;
   readonly conditions: readonly string[];
   readonly edges: readonly RequestEdge[];
+  /** The requests that need no token. */
+  readonly publicEdges: readonly RequestEdge[];
 }
 
 /** Whoever sends a request. `access` is resolved in the request's namespace. */
@@ -57,7 +63,8 @@ export async function readTarget(context: ReportContext, node: AccessNode): Prom
     node,
     reference,
     role,
-    edges,
+    edges: edges.filter(({ request }) => !request.isPublic),
+    publicEdges: edges.filter(({ request }) => request.isPublic),
     hostRole,
     entityId: entityId ?? '',
     conditions: [source?.condition ?? []].flat(),
@@ -92,7 +99,9 @@ export async function takeStep(
   const runs = isHost && edge.from.name.includes(`/role/${sender.role?.name}/`);
   const kind = runs ? 'runs' : edge.request.kind;
   const allowed =
-    findAllowedRequest(context, sender.access, { ...edge, kind }) ?? (await findChildRequest(context, sender, edge));
+    findAllowedRequest(context, sender.access, { ...edge, kind }) ??
+    findTemplatedRequest(context, sender, edge) ??
+    (await findChildRequest(context, sender, edge));
   if (allowed === undefined) return undefined;
   const entityId = inheritsEntity(target) ? sender.entityId : (edge.entityId ?? target.entityId);
   const conditions = [
@@ -109,6 +118,8 @@ export async function takeStep(
     hostRole === undefined || isHost || conditions.length > 0 ? undefined : role?.name.slice(serviceRolePrefix.length);
   if (service !== undefined && findServiceRetirement(context.runtime, node.scope.id, service) !== undefined)
     conditions.push("the service's last move or deletion is more than 32 days old");
+  if ([edge.from.scope, node.scope].some((scope) => isLocked(context, scope)))
+    conditions.push('the namespace is unlocked');
   const request = { namespace: edge.from.scope.path, path: allowed.path };
   return {
     entityId,
@@ -116,28 +127,67 @@ export async function takeStep(
   };
 }
 
-export const childTokenCondition = 'its token can create tokens with a choice of policies';
+function isLocked({ runtime }: ReportContext, scope: Scope): boolean {
+  return listEnclosingTenants(scope).some(
+    (id) => readNamespace(runtime.state(clusterMounts.namespace), id)?.lock !== undefined,
+  );
+}
 
-/** A token can create one with fewer policies, or an orphan without its entity, and so lose a rule that overrides a grant. */
-export function* iterateChildTokens(
-  { current, visibility }: ReportContext,
-  {
-    access: {
-      grants: [home],
-      tokenPolicies = [],
-      scope,
-    },
-    entityId,
-  }: Pick<Sender, 'access' | 'entityId'>,
-): Generator<{ readonly path: string; readonly policy: string; readonly access: Access }> {
-  for (const path of ['auth/token/create', 'auth/token/create-orphan']) {
-    if (home?.acl.capabilities(path).includes('update') !== true || !visibility.showsPath(home.scope, path)) continue;
-    for (const policy of tokenPolicies) {
-      const subject = { scope: home.scope, entityId: path.endsWith('orphan') ? '' : entityId, policies: [policy] };
-      const access = resolveAccess(current, subject, scope);
-      if (access !== undefined) yield { path, policy, access };
+function findTemplatedRequest(
+  context: ReportContext,
+  { access, role, entityId }: Sender,
+  edge: RequestEdge,
+): AllowedRequest | undefined {
+  const fitted = role && entityId === '' ? fitRoleAccess(context, access, role, edge.from.name) : undefined;
+  const allowed = fitted && findAllowedRequest(context, fitted, edge);
+  return allowed && { ...allowed, conditions: [...allowed.conditions, 'its identity matches the template'] };
+}
+
+const childTokenCondition = 'its token can create tokens with a choice of policies';
+
+/**
+ * A token can create one with fewer policies, or an orphan without its entity, and so lose a rule that overrides a grant.
+ * `step.to` is null if the client may not see the policy.
+ */
+export async function* iterateChildTokens(
+  context: ReportContext,
+  { access: parent, entityId }: Pick<Sender, 'access' | 'entityId'>,
+): AsyncGenerator<{ readonly step: ChainStep; readonly subject: Subject; readonly access: Access }> {
+  const [home] = parent.grants;
+  if (home === undefined || parent.tokenPolicies === undefined) return;
+  const { scope, acl } = home;
+  const done = new Set<string>();
+  for (const [path, isOrphan] of await context.graph.readOnce(readChildTokenPaths, scope)) {
+    await context.pace();
+    const child = { scope, entityId: isOrphan ? '' : entityId };
+    if (
+      done.has(child.entityId) ||
+      !acl.capabilities(path).includes('update') ||
+      !context.visibility.showsPath(scope, path)
+    )
+      continue;
+    done.add(child.entityId);
+    const request = { kind: 'can-issue', action: 'create a token with only', namespace: scope.path, path } as const;
+    for (const policy of parent.tokenPolicies) {
+      await context.pace();
+      const subject = { ...child, policies: [policy] };
+      const access = resolveAccess(context.current, subject, parent.scope);
+      const step = { ...request, to: referToPolicy(context, scope, policy), conditions: [childTokenCondition] };
+      if (access !== undefined) yield { step, subject, access };
     }
   }
+}
+
+/** Returns the paths that create a token with some of its creator's policies. The value is true if that token is an orphan. */
+async function readChildTokenPaths({ readOnce }: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, boolean>> {
+  const paths = new Map([
+    ['auth/token/create', false],
+    ['auth/token/create-orphan', true],
+  ]);
+  for (const { kind, name, data, policyGlobs } of (await readOnce(readRoleIndex, scope)).all)
+    if (kind === 'token-role' && getStringArrayField(data, 'allowed_policies').length + policyGlobs.length === 0)
+      paths.set(`auth/token/create/${name}`, data['orphan'] === true);
+  return paths;
 }
 
 async function findChildRequest(
@@ -145,8 +195,7 @@ async function findChildRequest(
   sender: Sender,
   edge: RequestEdge,
 ): Promise<AllowedRequest | undefined> {
-  for (const { access } of iterateChildTokens(context, sender)) {
-    await context.pace();
+  for await (const { access } of iterateChildTokens(context, sender)) {
     const allowed = findAllowedRequest(context, access, edge);
     if (allowed !== undefined) return { ...allowed, conditions: [...allowed.conditions, childTokenCondition] };
   }
@@ -196,7 +245,9 @@ export async function searchWithinLimits(
     return false;
   }
   const unknown = graph.unknownPaths.filter(({ scope, name }) => visibility.showsPath(scope, `${name}*`));
-  for (const { scope, name } of unknown)
-    notes.add(`It is unknown who can obtain access through ${scope.path}${name}. Review that mount separately.`);
+  for (const { kind, scope, name } of unknown) {
+    const detail = kind === 'request' ? ' without a token' : kind === 'namespace' ? ' and later namespaces' : '';
+    notes.add(`It is unknown who can obtain access through ${scope.path}${name}${detail}. Review that separately.`);
+  }
   return unknown.length === 0;
 }

@@ -187,6 +187,7 @@ class ChainSearch {
     await this.#count();
     const target = await readTarget(context, goal.node);
     if (target === undefined) return;
+    for (const { from } of target.publicEdges) context.graph.unknownPaths.push(from);
     if (goal.node.kind === 'entity') await this.#addRoles(goal, target);
     for (const edge of target.edges) {
       const isConditional =

@@ -19,6 +19,8 @@ import { type Access, getPolicyKey, iteratePolicyNames } from './subjects.ts';
 import { expandTemplateRule } from '@lockstep/policy/acl';
 import { toTemplateIdentity } from '../../../request/caller-acl.ts';
 import { type Candidate, readCandidates, resolveCandidateAccess } from './holders.ts';
+import { buildUserIdentity } from './role-templates.ts';
+import type { TemplateRule } from '@lockstep/policy/compile';
 
 export type RequestEdge = AccessEdge & { readonly request: EdgeRequest };
 
@@ -208,13 +210,18 @@ async function indexTemplates(
     const layer = resolveCandidateAccess(context, holder, scope)?.grants.find((one) =>
       key.startsWith(getPolicyKey(one.scope, '')),
     );
-    if (layer?.identity === undefined) continue;
+    const role = holder.node?.kind === 'role' ? holder.role : undefined;
+    const identity = layer?.identity ? toTemplateIdentity(layer.identity) : role && buildUserIdentity(role);
+    if (layer === undefined || identity === undefined) continue;
     const policy = readPolicy(
       context.runtime.state(layer.scope.mounts.policy),
       key.slice(getPolicyKey(layer.scope, '').length),
     );
-    const identity = toTemplateIdentity(layer.identity);
-    for (const { pattern } of policy?.templates.flatMap((template) => expandTemplateRule(template, identity)) ?? []) {
+    const expand = (template: TemplateRule): readonly Pick<Rule, 'pattern'>[] =>
+      role === undefined || role.kind === 'user'
+        ? expandTemplateRule(template, identity)
+        : [{ pattern: getTemplateBound(template) }];
+    for (const { pattern } of policy?.templates.flatMap(expand) ?? []) {
       if (++size > indexedRulesMax)
         throw new LockstepError('too-large', 'the policies have too many templates to index');
       const folder = layer.scope.path.toLowerCase() + listLiteralFolders(pattern).at(-1);

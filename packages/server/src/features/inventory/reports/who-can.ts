@@ -15,12 +15,12 @@ import {
 } from './evaluate-use.ts';
 import { iterateHolders, type VisibleHolder } from './holders.ts';
 import { rulesPerGrantMax } from './limits.ts';
-import { type Assignment, listAssignments, referToPolicy } from './references.ts';
+import { type Assignment, listAssignments } from './references.ts';
 import { type Access, resolveAccess } from './subjects.ts';
 import { hasConstraints } from '@lockstep/service/allows-need';
 import { type ChainEnd, findChains } from './chains.ts';
 import { isReserved } from './request-rules.ts';
-import { childTokenCondition, iterateChildTokens } from './chain-steps.ts';
+import { iterateChildTokens } from './chain-steps.ts';
 
 /** Lists the principals that can use a path, or any path below it if it ends in a slash. */
 export async function findWhoCan(
@@ -44,7 +44,7 @@ export async function findWhoCan(
   };
   for await (const holder of iterateHolders(context, scope, isRelevant)) {
     const evaluation = evaluate(context, holder, target);
-    ends.push(...listChainEnds(context, holder, target, evaluation));
+    ends.push(...(await listChainEnds(context, holder, target, evaluation)));
     if (isRedundant(context, holder, target, evaluation)) continue;
     if (++total > offset && items.length < limit) items.push(explain(context, holder, evaluation));
   }
@@ -52,12 +52,12 @@ export async function findWhoCan(
   return { can: { items, total }, ...(await findChains(context, scope, ends, listCapabilities)) };
 }
 
-function listChainEnds(
+async function listChainEnds(
   context: ReportContext,
   holder: VisibleHolder & Pick<ChainEnd, 'candidate'>,
   target: AclRequestPath,
   { capabilities, paths, templates }: Evaluation,
-): readonly ChainEnd[] {
+): Promise<readonly ChainEnd[]> {
   const { candidate, principal, access } = holder;
   const rules = access.grants.flatMap((layer) => paths.flatMap((path) => listEffectiveRules(access, layer, path)));
   const conditions = holder.conditions.concat(
@@ -65,23 +65,13 @@ function listChainEnds(
     rules.some(hasConstraints) ? 'constraints' : [],
   );
   const own = { candidate, principal, capabilities, conditions, steps: [] };
-  return [...(capabilities.length > 0 ? [own] : []), ...listChildTokens(context, holder, target, own)];
-}
-
-function listChildTokens(
-  context: ReportContext,
-  { access }: VisibleHolder,
-  target: AclRequestPath,
-  own: ChainEnd,
-): readonly ChainEnd[] {
-  const { scope, entityId } = own.candidate.subject;
-  return [...iterateChildTokens(context, { access, entityId })].flatMap(({ path, policy, access: child }) => {
-    const { capabilities } = evaluate(context, { access: child }, target);
-    const to = referToPolicy(context, scope, policy);
-    if (to === null || capabilities.every((one) => own.capabilities.includes(one))) return [];
-    const step = { kind: 'can-issue', action: 'create a token with only', namespace: scope.path, path, to } as const;
-    return { ...own, capabilities, steps: [{ ...step, conditions: [childTokenCondition] }] };
-  });
+  const ends: ChainEnd[] = capabilities.length > 0 ? [own] : [];
+  for await (const child of iterateChildTokens(context, { access, entityId: candidate.subject.entityId })) {
+    const gained = evaluate(context, child, target).capabilities;
+    if (child.step.to !== null && gained.some((one) => !capabilities.includes(one)))
+      ends.push({ ...own, capabilities: gained, steps: [child.step] });
+  }
+  return ends;
 }
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
