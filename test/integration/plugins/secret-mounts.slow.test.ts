@@ -292,6 +292,10 @@ it('revokes the leases of a withdrawn plugin, and starts it for nothing else', a
   await expect(node.data('POST', 'former/sys/leases/renew', lease)).rejects.toThrow('may not use the plugin');
   const tuned = node.data('POST', 'former/sys/mounts/p/tune', { options: { mode: 'other' } });
   await expect(tuned).rejects.toThrow('may not use the plugin');
+  const countProcesses = (): number => new Set(own.listEvents().map(({ pid }) => pid)).size;
+  const before = countProcesses();
+  await node.data('POST', 'sys/plugins/reload/backend', { plugin: 'withdrawn' });
+  expect(countProcesses()).toBe(before);
   await deregisterAndRestore(entry, 'former/p/');
   expect(own.listUsers()).toHaveLength(1);
   await node.data('POST', 'former/sys/leases/revoke', { ...lease, sync: true });

@@ -7,7 +7,7 @@ import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { MountId } from '@lockstep/contract/ids';
 import { pluginMountsMax } from './limits.ts';
 import { awaitInstances, listPluginMounts, type PluginStarter, tryPlugin } from './mount-plugins.ts';
-import { findPluginMount, type PluginMount } from './plugin-mount.ts';
+import { findPluginMount, isPluginAllowed, type PluginMount } from './plugin-mount.ts';
 
 const route = createRouteFactory<SystemFact>();
 const scope = textField({ description: 'Ignored: a reload always applies to all nodes', default: '' });
@@ -105,7 +105,9 @@ async function restartAfter(
 ): Promise<Decision<SystemFact>> {
   if (mounts.length === 0) return { facts, reply: {} };
   const byBinary = new Map(
-    mounts.map((mount) => [`${mount.class} ${mount.plugin.name} ${mount.plugin.version}`, mount]),
+    mounts
+      .filter((mount) => isPluginAllowed(starter.runtime, mount.scope, mount.plugin.name))
+      .map((mount) => [`${mount.class} ${mount.plugin.name} ${mount.plugin.version}`, mount]),
   );
   for (const mount of byBinary.values()) await tryPlugin(starter, mount);
   const ids = mounts.map(({ view }) => view.id);
