@@ -246,6 +246,8 @@ export interface Caller {
   readonly hasSudo: boolean;
   /** True if the token, and so its policies and entity, belong to another namespace than the request. */
   readonly isFromOtherNamespace?: boolean;
+  /** The highest ancestor of the request's namespace in which the caller may contain principals, if any. */
+  readonly operatorNamespace?: NamespaceId | undefined;
   /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
   /** The MFA constraints that the entity's login satisfied, for `ClusterView.satisfiesMfa`. */

@@ -1,5 +1,5 @@
-import { readContainment } from '@lockstep/auth/token/containment/records';
-import { containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { readContainment, readItem } from '@lockstep/auth/token/containment/records';
+import { containmentCodec, containmentItemCodec } from '@lockstep/auth/token/facts.generated';
 import { archiveContainments } from '@lockstep/server/features/containment/room';
 import { countRoom, getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -18,6 +18,7 @@ let root: Client;
 beforeAll(async () => {
   node = await startTestNode();
   root = new Client({ node });
+  await root.ask('sys/auth/approle', { type: 'approle' });
 });
 afterAll(() => node.close());
 
@@ -77,6 +78,35 @@ test("a tenant cannot release or dismiss an operator's containment, even after a
   await operator.ask('sys/containment/release', { principal });
 });
 
+/** Logs in to the root namespace with the policy `own`, as a member of a tenant's group with the policy `granted`. */
+async function addMember(admin: Client, name: string, own: string, granted: string): Promise<Client> {
+  await root.ask(`sys/policy/${name}`, { policy: own });
+  const user = await root.enroll(name, name);
+  await admin.ask(`sys/policy/${name}`, { policy: granted });
+  await admin.ask(`identity/group/name/${name}`, { policies: name, member_entity_ids: await user.lookUp('entity_id') });
+  return admin.with({ token: user.token });
+}
+
+test.for(['group', 'policy'])(
+  "a tenant's administrator by a %s is no operator, despite a root namespace login",
+  async (name) => {
+    const { operator, admin } = await createTenant(`by-${name}`);
+    const own = `path "by-policy/*" { capabilities = ["update", "sudo"] }`;
+    const member = await addMember(admin, name, own, name === 'group' ? adminPolicy : own);
+    const principal = (await operator.contain(spiffeId('thief'))).containment.id;
+    expect((await member.send('sys/containment/release', { principal })).status).toBe(403);
+    expect(await member.block(spiffeId('thief'))).not.toBe(principal);
+  },
+);
+
+test("a tenant's deny rule does not prevent an operator's containment", async () => {
+  const { admin } = await createTenant('denying');
+  const operator = await addMember(admin, 'responder', adminPolicy, 'path "*" { capabilities = ["deny"] }');
+  expect((await operator.send('sys/mounts')).status).toBe(403);
+  const principal = (await operator.contain(spiffeId('thief'))).containment.id;
+  expect((await admin.send('sys/containment/release', { principal })).status).toBe(403);
+});
+
 test('merges cannot make an entity too large to contain', async () => {
   const create = () => root.ask('identity/entity', {}, 'data.id');
   const to_entity_id = await create();
@@ -100,6 +130,11 @@ test('a released containment frees its room after 32 days, and its credentials s
   const { bytes } = await root.send(snapshotPath);
   const principal = (await admin.contain(stolen.token)).containment.id;
   await admin.ask('sys/containment/release', { principal });
+  const name = await operator.ask('identity/entity', {}, 'data.id');
+  const items = [{ ...containmentItemCodec.initial, id: '0a', kind: 'entity', namespace: id, name }];
+  const fact = { type: 'containmentItemsStored', key: `${id}/${principal}`, items } as const;
+  await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects: [] });
+  await admin.contain(name);
   await using _filler = await fill(id, 0);
   const countFreed = async (): Promise<number> => {
     await archiveContainments(runtime);
@@ -109,6 +144,8 @@ test('a released containment frees its room after 32 days, and its credentials s
   node.advance(33 * 86_400_000);
   await stabilizeTime(node, runtime);
   expect(await countFreed()).toBe(1);
+  // This item depends on the status of another containment.
+  expect(readItem(getStore(runtime), fact.key, '0a')).toBeDefined();
   expect([await stolen.works(), await other.works()]).toEqual([false, true]);
   await root.ask(snapshotPath, bytes);
   expect([await stolen.works(), await other.works()]).toEqual([false, true]);

@@ -224,7 +224,7 @@ export interface Containment {
   readonly kind: string;
   /** A restore's log entry omits this field and the following ones, except `tenant`, `operator_level` and `is_archived`. */
   readonly name: string;
-  /** ID of the top-level namespace whose limits apply: that of the operator's token. */
+  /** ID of the top-level namespace whose limits apply: that of the operator. */
   readonly tenant: string;
   /** The entity, or the holder of the contained credential. */
   readonly entityId: string;
@@ -243,7 +243,7 @@ export interface Containment {
   readonly release: ContainmentReleased | undefined;
   /** The name that the operator gave, unless it may be a credential. */
   readonly foundAs: string;
-  /** How many levels the namespace of the operator's token lies above that of the containment. */
+  /** How many levels the namespace of the operator lies above that of the containment. */
   readonly operatorLevel: number;
   /** Whether the blocks no longer count toward the limits. */
   readonly isArchived: boolean;

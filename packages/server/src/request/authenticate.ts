@@ -111,10 +111,33 @@ export function authenticateRequest(
       runtime.getRequestTime(now),
       (ms) => findValidToken(runtime, presented, ms, tokens) !== undefined,
     );
-  const permissions = resolvePermissions(runtime, token, scope);
+  const permissions =
+    resolveOperatorPermissions(runtime, token, scope, request.path) ?? resolvePermissions(runtime, token, scope);
   runtime.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
   return permissions === undefined ? undefined : { ...permissions, token, expects: expectTokenValid(token) };
 }
+
+/** Reports whether a token may contain the principals of a namespace. */
+export function mayContain(runtime: PermissionSource, token: Token, scope: Scope): boolean {
+  return resolvePermissions(runtime, token, scope)?.acl.allowsSudo('sys/containment/contain') === true;
+}
+
+/** Resolves an operator's request for a containment without the groups of lower namespaces, which a thief may control. */
+function resolveOperatorPermissions(
+  runtime: PermissionSource,
+  token: Token,
+  scope: Scope,
+  path: string,
+): Permissions | undefined {
+  if (!path.startsWith('sys/containment')) return undefined;
+  const top = scope.ancestors.map((id) => readScope(runtime, id)).find((one) => mayContain(runtime, token, one));
+  const own = top && resolvePermissions(runtime, token, top);
+  if (own === undefined || token.policies.includes(rootPolicyName)) return undefined;
+  const acl = combineNamespaceAcls(own.grants.map(toNamespaceAcl), scope.path);
+  return acl.allowsSudo(path) ? { ...own, acl } : undefined;
+}
+
+const toNamespaceAcl = ({ acl, scope }: NamespaceGrant): NamespaceAcl => ({ acl, namespacePath: scope.path });
 
 /** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
 export function authenticatesConnection(runtime: TokenVerifier, presented: Secret, nowMs: number): boolean {
@@ -213,10 +236,11 @@ export function resolvePermissions(
     { ...own, acl: withOldEntity(runtime, own.acl, token.oldEntity) },
     ...(owner === undefined || isRoot ? [] : resolveGroupGrants(runtime, owner, { home, scope })),
   ] as const;
-  const layers = (): readonly NamespaceAcl[] =>
-    grants.map((grant) => ({ acl: grant.acl, namespacePath: grant.scope.path }));
   return {
-    acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
+    acl:
+      isRoot || scope.id === rootNamespace
+        ? grants[0].acl
+        : combineNamespaceAcls(grants.map(toNamespaceAcl), scope.path),
     grants,
     identity,
     identityPolicies,

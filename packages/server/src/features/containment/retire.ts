@@ -60,7 +60,7 @@ export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team
   if (isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0) return;
   throw new LockstepError(
     'rate-limited',
-    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or use a token of the root namespace with sudo`,
+    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or ask an operator of the root namespace`,
   );
 }
 

@@ -53,7 +53,10 @@ export async function archiveContainments(runtime: Runtime): Promise<void> {
     if (!isShortOfRoom(runtime, tenant) || countItems(runtime, key) < readCarriedItemCount(runtime, key)) continue;
     const closed = await filterYielding(
       await listItems(runtime, containment),
-      (item) => item.id !== evidenceItemId && !isItemOpen(runtime, item, stableMs),
+      // The item of a contained entity is open while that containment is.
+      (item) =>
+        item.id !== evidenceItemId &&
+        (item.kind === 'entity' ? item.dismissedMs > 0 : !isItemOpen(runtime, item, stableMs)),
     );
     if (runtime.restoredIndex !== restoredIndex) return;
     const build = (itemIds: readonly string[]) => ({

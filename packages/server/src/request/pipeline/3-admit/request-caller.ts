@@ -6,15 +6,15 @@ import { getTokenLinks } from '@lockstep/auth/token/links';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Caller, RequestNetworkOrigin } from '@lockstep/contract/engine';
 import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { NamespaceId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import type { ApiRequest } from '../../api-request.ts';
-import type { Principal } from '../../authenticate.ts';
+import { mayContain, type PermissionSource, type Principal } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
-import type { StateReader } from '../../runtime-interfaces.ts';
-import { getRoutingState, type Scope } from '../../scope.ts';
+import { getRoutingState, readScope, type Scope } from '../../scope.ts';
 
 /** The token of a request, and its permissions on the request's path. */
 export class RequestCaller implements Caller {
@@ -29,12 +29,12 @@ export class RequestCaller implements Caller {
   readonly hasAccessUnder: Principal['acl']['grantsBelow'];
   /** True once the handler has asked for `hasSudo`, and the caller had it. */
   hasUsedSudo = false;
-  readonly #runtime: StateReader;
+  readonly #runtime: PermissionSource;
   readonly #scope: Scope;
   readonly #principal: Principal;
   readonly #target: AclRequestPath;
 
-  constructor(runtime: StateReader, principal: Principal, scope: Scope, target: AclRequestPath) {
+  constructor(runtime: PermissionSource, principal: Principal, scope: Scope, target: AclRequestPath) {
     const { token, acl } = principal;
     this.tokenId = token.id;
     this.accessor = token.accessor;
@@ -55,6 +55,11 @@ export class RequestCaller implements Caller {
     const checks = listRequiredAclChecks(this.#principal.acl, this.#target);
     this.hasUsedSudo = checks.every(({ acl, path }) => acl.allowsSudo(path));
     return this.hasUsedSudo;
+  }
+
+  get operatorNamespace(): NamespaceId | undefined {
+    const runtime = this.#runtime;
+    return this.#scope.ancestors.find((id) => mayContain(runtime, this.#principal.token, readScope(runtime, id)));
   }
 
   get satisfiedMfa(): readonly string[] {
