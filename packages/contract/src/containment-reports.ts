@@ -91,13 +91,14 @@ export type RemainingItem = {
     | ('revoked-certificate' | 'ca-certificate' | 'imported-certificate' | 'lease')
     | ('secret' | 'static-account' | 'key' | 'login')
     | ('service' | 'entity' | 'change');
+  /** Relative to the request's namespace. One outside it starts with a slash. */
   readonly namespace: string;
   /** The API path. One that ends in `*` stands for many. */
   readonly path: string;
   /** False if the principal only may have used the path: its policies allowed that, or its uses were merged. */
   readonly is_certain: boolean;
   readonly last_used: string | null;
-  /** Set only in `valid_elsewhere`, and only if it is known. The item leaves the list at this time. */
+  /** Set only in `valid_elsewhere`, and only if it is known. Any item but an `id-token` leaves the list at this time. */
   readonly valid_until: string | null;
   /** The next step, as a sentence. */
   readonly action: string;

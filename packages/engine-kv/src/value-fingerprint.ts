@@ -9,9 +9,12 @@ import { fingerprintLimits } from './limits.ts';
 import { readMetadata } from './records.ts';
 import { decodeSecret } from './secret-json.ts';
 
+/** A new value does not end a token, and the reader's containment does not list what the token has read or unwrapped. */
+const tokenPattern = /hv[sb]\.[\w-]{20}/;
+
 /**
  * Returns the current version's write time and number of values, and a short hash of each value in any retained version.
- * The result is empty if the current version has no data, or if the secret exceeds {@link fingerprintLimits}.
+ * The result is empty if the current version has no data, or if the secret held a token or exceeds {@link fingerprintLimits}.
  */
 export function fingerprintValues(state: ReadableState, name: string): string {
   const versions = readMetadata(state, name)?.versions ?? [];
@@ -38,7 +41,7 @@ export function isRetained(state: ReadableState, name: string, read: Omit<Secret
   return found?.createdMs === read.writtenMs && !found.isDestroyed;
 }
 
-/** Returns the hashes of each version's values, or undefined above the limits. A collision only hides a replacement. */
+/** Returns the hashes of each version's values, or undefined for a token or above the limits. A collision only hides a replacement. */
 function hashVersions(
   state: ReadableState,
   name: string,
@@ -52,7 +55,7 @@ function hashVersions(
     bytes += stored?.length ?? 0;
     if (bytes > fingerprintLimits.bytes) return undefined;
     const values = listValues(stored && decodeSecret(stored));
-    if (values.length > fingerprintLimits.values) return undefined;
+    if (values.length > fingerprintLimits.values || values.some((value) => tokenPattern.test(value))) return undefined;
     hashes.push(values.map((value) => hash('sha256', `${name} ${value}`, 'base64').slice(0, 5)));
   }
   return hashes;

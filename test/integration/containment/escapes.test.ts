@@ -1,11 +1,15 @@
 // A thief tries to separate its access from the principal that an operator will contain.
 import { createPublicKey, createSign } from 'node:crypto';
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { containmentCodec } from '@lockstep/auth/token/facts.generated';
+import { isItemOpen } from '@lockstep/server/features/containment/items';
+import { listItems } from '@lockstep/server/features/containment/store';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client, keyPair, listPaths, setUpFleet } from './fleet.fixture.ts';
 import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
+import { Session } from '../namespaces/tenants.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { createGap } from '@lockstep/server/apply/inventory/coverage';
 
@@ -16,6 +20,10 @@ const listOpen = ({ replace, review, valid_elsewhere, evidence }: ContainmentSta
   ...[replace, review, valid_elsewhere].flatMap(listPaths),
   ...evidence.problems,
 ];
+async function sweepUses(): Promise<void> {
+  const sweeper = new UseSweeper(node.runtime);
+  for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
+}
 beforeAll(async () => {
   await setUpFleet(root);
   for (const name of ['a', 'b', 'c']) await root.ask(`secret/data/${name}`, { data: { name } });
@@ -102,9 +110,33 @@ test('a login to a deleted namespace makes the evidence incomplete, also after a
   await root.ask('sys/containment/contain', { principal: 'minter', dry_run: true });
   await root.ask('sys/namespaces/gone', 'DELETE');
   await waitUntil(async () => (await root.send('sys/namespaces/gone')).status === 404, 'the deletion');
-  const sweeper = new UseSweeper(node.runtime);
-  for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
+  await sweepUses();
   expect((await root.contain('minter')).evidence.problems).toEqual([expect.stringContaining('deleted since')]);
+});
+
+describe('an unwrap without a client token', () => {
+  const wrap = (client: Client, path: string): Promise<string> =>
+    client.with({ headers: { 'X-Vault-Wrap-TTL': '1h' } }).ask(path, undefined, 'wrap_info.token');
+  const unwrap = async (token: string) => (await root.with({ token }).send('sys/wrapping/unwrap', {})).status;
+
+  test('hides no read, and fails after the block', async () => {
+    const thief = await root.enroll('wrapper');
+    const [before, after] = [await wrap(thief, 'secret/data/a'), await wrap(thief, 'secret/data/b')];
+    expect(await unwrap(before)).toBe(200);
+    await root.block(thief.token);
+    expect(await unwrap(after)).toBe(400);
+    expect(listPaths((await root.waitForScan(thief.token)).replace)).toEqual(['secret/data/a', 'secret/data/b']);
+  });
+
+  test('keeps the secret that held the wrapping token listed after its replacement', async () => {
+    const [thief, path] = [await root.enroll('finder'), 'secret/data/handover'];
+    await root.ask(path, { data: { token: await wrap(root, 'secret/data/c') } });
+    expect(await unwrap(await thief.ask(path, undefined, 'data.data.token'))).toBe(200);
+    await root.contain('finder');
+    await root.ask(path, { data: { token: 'replaced' } });
+    const { replace } = await root.readStatus('finder');
+    expect(replace.items).toMatchObject([{ path, action: expect.stringContaining('wrapping token') }]);
+  });
 });
 
 describe("the cluster's own OIDC provider", () => {
@@ -150,6 +182,19 @@ describe("the cluster's own OIDC provider", () => {
     expect(review.items).toMatchObject([{ namespace, path: 'cubbyhole/*' }]);
   });
 
+  test("lists an authorization after its ID token's expiry, because the application's session may last", async () => {
+    const thief = await root.enroll('visitor');
+    await thief.ask(`${provider}/authorize`, {
+      client_id: 'own',
+      redirect_uri,
+      response_type: 'code',
+      scope: 'openid',
+    });
+    const { containment } = await root.contain('visitor');
+    const items = await listItems(node.runtime, { ...containmentCodec.initial, key: `root/${containment.id}` });
+    expect(items.filter((item) => isItemOpen(node.runtime, item, Infinity))).toMatchObject([{ kind: 'id-token' }]);
+  });
+
   test('reports the identity token of a contained token as inactive', async () => {
     await root.ask('identity/oidc/role/own', { key: 'own' });
     const thief = await root.enroll('introspected');
@@ -162,32 +207,75 @@ describe("the cluster's own OIDC provider", () => {
 
 describe('a second entity of one credential', () => {
   const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const logIn = (mount: string, role: string, sub: string): Promise<Client> => {
+  const logIn = (mount: string, role: string, sub: string, admin = root): Promise<Client> => {
     const claims = { iss: 'idp', sub, email: `${sub}@example.com`, aud: 'api', iat: 1, nbf: 1, exp: 2 ** 32 };
     const signed = `${encode({ alg: 'ES256' })}.${encode(claims)}`;
     const signature = createSign('sha256').update(signed).sign({ key: keyPair.key, dsaEncoding: 'ieee-p1363' });
-    return root.obtain(`auth/${mount}/login`, { role, jwt: `${signed}.${signature.toString('base64url')}` });
+    return admin.obtain(`auth/${mount}/login`, { role, jwt: `${signed}.${signature.toString('base64url')}` });
   };
-  const addRole = (mount: string, user_claim: string): Promise<unknown> =>
-    root.ask(`auth/${mount}/role/${user_claim}`, {
+  const addRole = (mount: string, user_claim: string, admin = root): Promise<unknown> =>
+    admin.ask(`auth/${mount}/role/${user_claim}`, {
       role_type: 'jwt',
       user_claim,
       bound_audiences: 'api',
       token_policies: 'all',
     });
-  const containLogin = async (name: string): Promise<string> => {
-    const { containment, replace } = await root.contain(name);
+  const containLogin = async (name: string, admin = root): Promise<string> => {
+    const { containment, replace } = await admin.contain(name);
     const items = replace.items.filter(({ kind }) => kind === 'login').map(({ id }) => id);
-    await root.ask('sys/containment/dismiss', { principal: containment.id, items });
+    await admin.ask('sys/containment/dismiss', { principal: containment.id, items });
     return containment.id;
   };
-  beforeAll(async () => {
+  const enable = async (mount: string, admin = root): Promise<void> => {
     const jwt_validation_pubkeys = [createPublicKey(keyPair.key).export({ type: 'spki', format: 'pem' }).toString()];
-    for (const mount of ['first', 'second']) {
-      await root.ask(`sys/auth/${mount}`, { type: 'jwt' });
-      await root.ask(`auth/${mount}/config`, { jwt_validation_pubkeys, jwt_supported_algs: 'ES256' });
-      await addRole(mount, 'sub');
-    }
+    await admin.ask(`sys/auth/${mount}`, { type: 'jwt' });
+    await admin.ask(`auth/${mount}/config`, { jwt_validation_pubkeys, jwt_supported_algs: 'ES256' });
+    await addRole(mount, 'sub', admin);
+  };
+  beforeAll(async () => {
+    for (const mount of ['first', 'second']) await enable(mount);
+  });
+
+  test('in a parent or sibling namespace is listed for an operator, and hidden from the tenant', async () => {
+    const createTenant = async (name: string) => {
+      const { token } = await new Session(node, node.rootToken).createTenant(name);
+      const operator = root.with({ namespace: `${name}/` });
+      await enable('first', operator);
+      await logIn('first', 'sub', 'roamer', operator);
+      return { operator, admin: operator.with({ token }) };
+    };
+    const [home, sibling] = [await createTenant('home'), await createTenant('sibling')];
+    const principal = await containLogin('first/roamer', home.operator);
+    const listNamespaces = async () =>
+      (await home.operator.readStatus(principal)).review.items.map((one) => one.namespace);
+    const seen = await home.admin.readStatus(principal);
+    expect(await listNamespaces()).toEqual(['/sibling/']);
+    // The thief may administer the sibling.
+    const own = await containLogin('first/roamer', sibling.admin);
+    expect(listOpen(await sibling.admin.readStatus(own))).toEqual([]);
+    expect(await listNamespaces()).toEqual(['/sibling/']);
+    await containLogin('first/roamer', sibling.operator);
+    expect(await listNamespaces()).toEqual([]);
+    const entityId = await (await logIn('first', 'sub', 'roamer')).lookUp('entity_id');
+    expect(await listNamespaces()).toEqual(['/']);
+    expect(await home.admin.readStatus(principal)).toEqual(seen);
+    await home.operator.ask('sys/containment/dismiss', { principal, items: `/identity/entity/id/${entityId}` });
+    expect((await home.operator.readStatus(principal)).is_resolved).toBe(true);
+    expect(await home.admin.readStatus(principal)).toEqual(seen);
+  });
+
+  test.for(['own', 'other'])('is listed although the %s mount was disabled and swept', async (which) => {
+    const name = `disabled-${which}`;
+    const findEntity = async (mount: string) => (await logIn(mount, 'sub', name)).lookUp('entity_id');
+    await enable(name);
+    const former = await findEntity(name);
+    await root.ask('sys/containment/contain', { principal: former, dry_run: true });
+    await root.ask(`sys/auth/${name}`, 'DELETE');
+    await sweepUses();
+    if (which === 'own') await root.contain(former);
+    const current = await findEntity('first');
+    const { review } = await (which === 'own' ? root.readStatus(former) : root.contain(current));
+    expect(listPaths(review)).toEqual([`identity/entity/id/${which === 'own' ? current : former}`]);
   });
 
   test.for([

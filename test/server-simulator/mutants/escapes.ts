@@ -16,6 +16,14 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/containment/other-entities.ts', from: 'subjects.add(subject);', to: '' }],
   },
   {
+    name: 'disabled-mount-hides-entity',
+    invariant: 'escape/unlisted',
+    workloads: ['escapes'],
+    patches: [
+      { module: '/containment/other-entities.ts', from: 'yield* iterateDetachedLogins(runtime, scope);', to: '' },
+    ],
+  },
+  {
     name: 'descendants-without-entity-are-not-listed',
     invariant: 'escape/unlisted',
     workloads: ['escapes'],

@@ -64,6 +64,7 @@ export const workload: Workload = {
         await removeHosts(world, [group]);
         for (const folder of ['sys/services', 'sys/service-owners', 'identity/group/name', 'sys/policies/acl'])
           for (const name of await list(folder)) if (name.startsWith(group)) await remove(`${folder}/${name}`);
+        for (let at = 1; at <= count; at++) await remove(`sys/auth/escape-${at}`);
         for (const path of [...mounts, ...policies.map((name) => `sys/auth/${name}`)]) await remove(path);
       },
     };
@@ -122,6 +123,14 @@ const logInTwice: Escape = async (theft) => {
   return `entity:${requireOk(await first.logIn(theft.name)).auth.entity_id}`;
 };
 
+const disableSecondMount: Escape = async (theft, random) => {
+  const { world, name, logins } = theft;
+  await world.write(`sys/policies/acl/${name}`, allow('escape-kv/*'));
+  const principal = await logInTwice({ ...theft, logins: [logins[0], await createJwtLogin(world, name)] }, random);
+  await world.remove(`sys/auth/${name}`);
+  return principal;
+};
+
 const defineService = (name: string): object => ({
   owner: group,
   runs_on: { hosts: group },
@@ -163,6 +172,7 @@ const escapes = [
   useUpSecretId,
   changeRoleId,
   logInTwice,
+  disableSecondMount,
   interceptInvitation,
   declareApprovedService,
 ];

@@ -53,7 +53,8 @@ export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps
 
 export function ItemSummary(item: RemainingItem): JSX.Element {
   const { last_used: lastUsed, valid_until: validUntil, path } = item;
-  const namespace = joinNamespace(useSession().namespace, item.namespace);
+  const session = useSession();
+  const namespace = joinNamespace(item.namespace.startsWith('/') ? '' : session.namespace, item.namespace);
   // A user's report leads to the form that replaces the password.
   const isUser = item.kind === 'login' && /\/users\/[^/]+$/.test(path);
   return (

@@ -66,6 +66,8 @@ export function createItem(
 export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs: number): boolean {
   if (item.kind === 'service') return isUnconfirmed(runtime, item);
   if (item.dismissedMs > 0) return false;
+  // An application's session can outlast its ID token.
+  if (item.kind === 'id-token') return true;
   if (item.validUntilMs > 0) return stableMs < item.validUntilMs;
   if (item.name === '') return true;
   if (item.kind === 'entity') return findEntityContainment(runtime, item) === undefined;
@@ -89,6 +91,7 @@ export function findEntityContainment(runtime: StateReader, item: ContainmentIte
     .filter(({ releasedMs }) => releasedMs === 0 || releasedMs > item.blockedMs)
     .filter(({ sparedUntilMs }) => sparedUntilMs === 0 || item.revision === sparingRevision)
     .flatMap(({ key }) => readContainment(getStore(runtime), key) ?? [])
+    .sort((a, b) => a.operatorLevel - b.operatorLevel)
     .at(-1);
 }
 

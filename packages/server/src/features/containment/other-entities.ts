@@ -6,13 +6,14 @@ import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { serviceRolePrefix } from '@lockstep/service/names';
-import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
+import type { Gap, UseCaller } from '../../apply/inventory/facts.generated.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { getCallScope, type Scope } from '../../request/scope.ts';
+import { getCallScope, isWithin, type Scope } from '../../request/scope.ts';
 import { scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
-import { iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
+import { filterVisibleItems, findOperatorScope } from './authority.ts';
+import { iterateDetachedLogins, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
 import {
   createItem,
   explainOtherAliases,
@@ -25,13 +26,13 @@ import { otherEntitiesMax } from './limits.ts';
 import { getStore } from './store.ts';
 
 /**
- * Searches the recorded logins of a namespace and its descendants.
+ * Searches the recorded logins of the operator's namespace and its descendants.
  *
  * @returns An item for each other entity, and the IDs of the mounts at which the principal has a recorded subject.
  */
 export async function findOtherEntities(
   runtime: StateReader,
-  top: Scope,
+  home: Scope,
   containment: Containment,
 ): Promise<{ readonly items: readonly ContainmentItem[]; readonly tracedMounts: ReadonlySet<string> }> {
   const [subjects, tracedMounts] = [new Set<string>(), new Set<string>()];
@@ -42,12 +43,14 @@ export async function findOtherEntities(
   const isOwn = (caller: UseCaller): boolean =>
     principals.has(caller.login) ||
     [caller.entityId, getLoginEntityId(caller)].some((id) => isContained(caller.namespace, id));
-  for await (const { caller, subject, isMerged } of iterateLogins(runtime, top)) {
+  for await (const { caller, subject, isMerged } of iterateLogins(runtime, home)) {
     if (!isOwn(caller) || (subject === '' && !isMerged)) continue;
     subjects.add(subject);
     tracedMounts.add(caller.loginMount);
   }
-  const items = new Map<string, ContainmentItem>();
+  const top = findOperatorScope(runtime, home, containment);
+  // The logins of other tenants must not change the items that the tenant sees.
+  const [inside, outside] = [new Map<string, ContainmentItem>(), new Map<string, ContainmentItem>()];
   for await (const scope of subjects.size === 0 ? [] : scanScopes(runtime, top))
     for await (const use of iterateLogins(runtime, scope)) {
       const { caller, subject, isMerged } = use;
@@ -55,13 +58,14 @@ export async function findOtherEntities(
         (one) => !one.isHandedOver && isContained(one.namespace, one.entityId),
       );
       if (!isMerged && (subject === '' || !subjects.has(subject) || isOwn(caller) || isBlocked)) continue;
+      const [items, owner] = isWithin(scope, home.id) ? [inside, home] : [outside, top];
       const item =
         isMerged || items.size >= otherEntitiesMax
-          ? createUnknownLoginsItem(runtime, top, containment)
+          ? createUnknownLoginsItem(runtime, owner, containment)
           : createEntityItem(runtime, use, containment);
       items.set(item.id, item);
     }
-  return { items: [...items.values()], tracedMounts };
+  return { items: [...inside.values(), ...outside.values()], tracedMounts };
 }
 
 /** Returns the items for the logins after the last scan. An external credential works until its own system has revoked it. */
@@ -71,27 +75,38 @@ export async function findLateItems(
   containment: Containment,
   { stored, flushMembers }: { readonly stored: readonly ContainmentItem[]; readonly flushMembers: FlushMembers },
 ): Promise<readonly ContainmentItem[]> {
+  if (containment.release !== undefined) return [];
+  const scope = getCallScope(call);
   const logins = stored.filter(
     ({ kind, mount }) => kind === 'login' && findItemMount(runtime, mount)?.engine.inventory?.findSubject !== undefined,
   );
-  if (logins.length === 0 || containment.release !== undefined) return [];
-  const scope = getCallScope(call);
-  const { gaps } = readEvidence(runtime, scope, await runtime.withoutTracking(flushMembers), { withDescendants: true });
+  // The principal's own mount may have been disabled.
+  if (logins.length === 0 && (await findOtherEntities(runtime, scope, containment)).tracedMounts.size === 0) return [];
+  const flush = await runtime.withoutTracking(flushMembers);
+  const readGaps = (one: Scope): readonly Gap[] => readEvidence(runtime, one, flush, { withDescendants: true }).gaps;
+  const [gaps, top] = [readGaps(scope), findOperatorScope(runtime, scope, containment)];
   const { scannedMs, startedMs, problems } = readScan(getStore(runtime), containment.key);
-  const revokedMs = Math.max(...logins.map(({ dismissedMs }) => dismissedMs));
+  const revokedMs = Math.max(startedMs, ...logins.map(({ dismissedMs }) => dismissedMs));
   // The evidence reports the gaps that the scan has seen.
   const hasGap = gaps.some(
     ({ fromMs, toMs }) => fromMs <= revokedMs && (fromMs > startedMs || (toMs > scannedMs && problems.length === 0)),
   );
+  const hasOuterGap = readGaps(top).some(
+    ({ fromMs, toMs }) =>
+      fromMs <= revokedMs &&
+      toMs >= containment.createdMs - runtime.time.offsetMs &&
+      !gaps.some((own) => own.fromMs <= fromMs && toMs <= own.toMs),
+  );
+  const unknown = [...(hasGap ? [scope] : []), ...(hasOuterGap ? [top] : [])];
   const { items } = await findOtherEntities(runtime, scope, containment);
   const late = new Map(
-    [...items, ...(hasGap ? [createUnknownLoginsItem(runtime, scope, containment)] : [])].map((item) => [
+    [...items, ...unknown.map((one) => createUnknownLoginsItem(runtime, one, containment))].map((item) => [
       item.id,
       item,
     ]),
   );
   for (const { id } of stored) late.delete(id);
-  return [...late.values()];
+  return filterVisibleItems(runtime, call, containment, [...late.values()]);
 }
 
 /** Yields a problem for each login without a recorded subject whose credential may have another entity. */
@@ -111,6 +126,7 @@ async function* iterateLogins(runtime: StateReader, scope: Scope): AsyncGenerato
   for (const { path } of listSubjectMounts(runtime, scope.mounts))
     for await (const use of iterateUsesOfPath(runtime, scope, `${path}login`))
       if (use.capability === 'login') yield use;
+  yield* iterateDetachedLogins(runtime, scope);
 }
 
 /** A service's token has the service's entity, and links that of its job or service account. */

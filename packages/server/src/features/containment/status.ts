@@ -3,14 +3,15 @@ import { parseContainmentKey, readContainmentState, readScan } from '@lockstep/a
 import type { Containment, ContainmentItem, ContainmentScan } from '@lockstep/auth/token/facts.generated';
 import type * as json from '@lockstep/contract/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
-import { NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { areRequestedCallsAllowed } from '../../apply/external-calls.ts';
 import type { EngineRunner, StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, getCallScope } from '../../request/scope.ts';
+import { findScope, getCallScope, isWithin } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createHoldings } from '../inventory/holdings.ts';
+import { compareAuthority, filterVisibleItems } from './authority.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins, findEntityContainment } from './items.ts';
 import { gapsListedMax } from './limits.ts';
@@ -34,6 +35,8 @@ type Page = { readonly offset: number; readonly limit: number };
 
 const taintAction =
   "Wait until the SVIDs expire. If you cannot, taint the mount's keys, which invalidates every workload's SVID, and dismiss this item.";
+
+const tokenAction = ' If it held a token, first contain that; if a wrapping token, also replace what was wrapped.';
 
 const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, action: string]> = {
   'x509-svid': ['valid_elsewhere', taintAction],
@@ -68,7 +71,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   'id-token': [
     'valid_elsewhere',
-    "End the user's sessions in the provider's applications, which can outlast their ID tokens. Then wait until the tokens expire, or dismiss this item.",
+    "End the user's sessions in the provider's applications, which can outlast their ID tokens. Dismiss this item once the tokens have expired, too.",
   ],
   'aws-session': [
     'valid_elsewhere',
@@ -104,7 +107,7 @@ export async function readStatus(
   // Read the scan first. A scan is stored after its items, so none of those can be missing.
   const stored = readScan(getStore(runtime), containment.key);
   const summary = formatContainment(runtime, call, containment);
-  const items = await listItems(runtime, containment);
+  const items = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
   const open = new Set(await filterOpenItems(runtime, call, items));
   const isLast = stored.isFinished && open.size === 0;
   const late = isLast ? await findLateItems(runtime, call, containment, { stored: items, flushMembers }) : [];
@@ -200,8 +203,10 @@ async function hasRemainder(
   call: Call,
   containment: Containment,
 ): Promise<boolean> {
+  // The thief may control the tenant that can release this containment and dismiss its items.
+  if (compareAuthority(runtime, call, containment) > 0) return true;
   const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
-  const items = await listItems(runtime, containment);
+  const items = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
   if (!isFinished || (problems.length > 0 && findAcceptance(items, problems) === undefined)) return true;
   return (await filterOpenItems(runtime, call, items, { followsEntities: false })).length > 0;
 }
@@ -233,16 +238,22 @@ export function formatItem(runtime: StateReader, call: Call, item: ContainmentIt
   return {
     id: item.id,
     kind,
-    namespace: findScope(runtime, NamespaceId(item.namespace))?.path.slice(call.namespace.path.length) ?? '(deleted)/',
+    namespace: formatNamespace(runtime, call, item),
     path: (findItemMount(runtime, item.mount)?.path ?? item.mountPath) + item.path,
     is_certain: item.isCertain,
     last_used: formatTime(item.lastUsedMs),
     valid_until: formatTime(item.validUntilMs),
     action:
       itemKinds[kind][0] === 'replace' && kind !== 'login' && item.revision === ''
-        ? `Replace ${item.name} where it is valid, and dismiss this item. Lockstep cannot detect its replacement.`
+        ? `Replace ${item.name} where it is valid, and dismiss this item. Lockstep cannot detect its replacement.${kind === 'secret' ? tokenAction : ''}`
         : itemKinds[kind][1],
   };
+}
+
+function formatNamespace(runtime: StateReader, { namespace }: Call, item: ContainmentItem): string {
+  const scope = findScope(runtime, NamespaceId(item.namespace));
+  if (scope === undefined) return '(deleted)/';
+  return isWithin(scope, namespace.id) ? scope.path.slice(namespace.path.length) : `/${scope.path}`;
 }
 
 /** Describes a containment of the call's namespace. A restore may have kept only its blocks. */
@@ -278,7 +289,7 @@ export function formatContainment(runtime: StateReader, call: Call, containment:
 
 export function listNotes(
   runtime: StateReader,
-  { kind, entityName, sparedUntilMs }: Containment,
+  { key, kind, entityName, sparedUntilMs }: Containment,
   { ending, revoked }: Pick<ScannedCredentials, 'ending' | 'revoked'>,
 ): readonly string[] {
   const isCredential = ['token', 'secret-id', 'certificate'].includes(kind);
@@ -295,8 +306,8 @@ export function listNotes(
     [revoked.certificates > 0, 'A peer accepts a revoked certificate unless it checks the CRL or OCSP.'],
     [true, 'A login is not blocked if it uses a password or secret ID that the principal read or set for another.'],
     [
-      !isCredential,
-      'If the same password or key also logs in to a parent or sibling namespace, contain its entity there too.',
+      !isCredential && !key.startsWith(`${rootNamespace}/`),
+      "The same credential may log in to a parent or sibling namespace. Only a containment by an ancestor's operator lists those entities, and only for such operators.",
     ],
     [
       true,

@@ -137,6 +137,29 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
   return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
+/** Yields the logins at a namespace's disabled auth mounts that may have a subject. Their paths omit the mount's. */
+export async function* iterateDetachedLogins(runtime: Runtime, scope: Scope): AsyncGenerator<Use> {
+  const [state, prefix] = [getUsesState(runtime), namespaceUsesPrefix(scope.id)];
+  for (let from = prefix; ; ) {
+    const [first] = await state.keys({ prefix, from, limit: 1 });
+    if (first === undefined) return;
+    const mount = first.slice(prefix.length).split('/').slice(0, -3).join('/');
+    // A tilde sorts after every hash.
+    from = `${mountUsesPrefix(scope.id, mount)}~`;
+    if (readUse(runtime, first) !== undefined) continue;
+    for await (const key of scanKeys(state, pathUsesPrefix({ namespace: scope.id, mount, path: 'login' }))) {
+      const use = readDetachedLogin(runtime, key);
+      if (use !== undefined) yield use;
+    }
+  }
+}
+
+/** Returns the login at a key if it may have a subject, even if its mount is gone. */
+export function readDetachedLogin(runtime: Runtime, key: string): Use | undefined {
+  const use = readUse(runtime, key, 'optional');
+  return use?.capability === 'login' && (use.subject !== '' || use.isMerged) ? use : undefined;
+}
+
 /** Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones. Their uses may be in descendants. */
 export async function* iterateCallers(runtime: Runtime, namespace?: NamespaceId): AsyncGenerator<UseCaller> {
   const state = getUsesState(runtime);
@@ -158,8 +181,12 @@ export function getRewoundToMs({ time }: Pick<Runtime, 'time'>): number {
   return time.rewinds.at(-1)?.toMs ?? 0;
 }
 
-/** Returns the use at a storage key. Returns undefined if it, its mount or its namespace no longer exists. */
-export function readUse(runtime: Runtime, key: string): Use | undefined {
+/** Returns the use at a storage key. Returns undefined if it, its required mount or its namespace no longer exists. */
+export function readUse(
+  runtime: Runtime,
+  key: string,
+  mountRule: 'required' | 'optional' = 'required',
+): Use | undefined {
   const state = getUsesState(runtime);
   const stored = readStoredUse(state, key);
   const caller = readStoredCaller(state, parseCallerId(key))?.caller;
@@ -167,7 +194,7 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
   if (stored === undefined || caller === undefined || scope === undefined) return undefined;
   const { mount, detail, usedSudo, isMissing, isMerged, address, revision } = stored;
   const record = mount === '' ? undefined : readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(mount);
-  if (mount !== '' && record === undefined) return undefined;
+  if (mount !== '' && record === undefined && mountRule === 'required') return undefined;
   const capability = decodeCapability(stored);
   const isList = capability === 'list' || capability === 'scan';
   let prefix = record?.path ?? '';

@@ -25,7 +25,7 @@ import { getShareFraction, readStoredCaller, readStoredUse } from '../../../appl
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
-import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
+import { getUsesState, readDetachedLogin, readDetachedUse, readUse } from './read-uses.ts';
 import { tryRecordInBatches } from '../../../request/batches.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import type { Transaction } from '../../../apply/transaction.ts';
@@ -115,7 +115,7 @@ export class UseSweeper {
       const tenant = key.slice(tenantGapsPrefix.length);
       return tenant !== allTenants && findScope(runtime, NamespaceId(tenant)) === undefined;
     }
-    const use = readUse(runtime, key);
+    const use = readUse(runtime, key) ?? readDetachedLogin(runtime, key);
     if (use === undefined)
       return (
         readStoredUse(getUsesState(runtime), key)?.mount !== deletedMountId ||
