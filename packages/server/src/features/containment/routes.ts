@@ -157,8 +157,9 @@ async function listContainments(runtime: Runtime, call: Call, page: PageRequest)
   }
   const selected = [...byId.values()].sort((a, b) => (a.key < b.key ? -1 : 1)).slice(0, page.limit);
   const containments = await mapYielding(selected, async (one) => {
+    const isOutdated = one.release === undefined && (await listUnscannedServices(runtime, one)).length > 0;
+    // Read the state last, because the transaction that updates the services also restarts the scan.
     const summary = formatContainment(runtime, call, one);
-    const isOutdated = summary.state === 'contained' && (await listUnscannedServices(runtime, one)).length > 0;
     return isOutdated ? { ...summary, state: 'ending' as const } : summary;
   });
   return { containments, next: byId.size > page.limit ? (containments.at(-1)?.id ?? '') : '' };
