@@ -344,10 +344,14 @@ describe('access reports', () => {
     expect((await succeed('apply', { services: { 'shop-orders': wider } })).out).toContain('Impact: no recorded use');
   });
 
-  test('lists an unused service once, and advises against editing its policy', async () => {
-    const { succeed } = await openNamespace(example);
-    const { out } = await succeed('access unused');
-    expect(out.match(/^\s*\S*(service[-/]|hosts-)\S*/gm)).toEqual([expect.stringMatching(/service\/shop-orders$/)]);
-    expect((await succeed('access tighten service/shop-orders')).err).toContain('derived from the service');
+  test('names an unused service instead of its objects, and refuses to tighten its policy', async () => {
+    const { succeed, lockstep } = await openNamespace(example);
+    const { out, err } = await succeed('access unused');
+    expect(out.match(/^\s*\S*(service[-/]|hosts-)\S*/gm)).toBeNull();
+    expect((out + err).match(/shop-orders has no recorded use/g)).toHaveLength(1);
+    expect(await lockstep('access tighten service/shop-orders')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('derived from the service'),
+    });
   });
 });
