@@ -7,6 +7,10 @@ import type { Link } from './provenance.generated.ts';
 
 /** Maximum links of a credential. It leaves room for a token with 16 ancestors after several logins. */
 export const linksPerCredentialMax = 40;
+/** The series of the CAs' links above a certificate that this cluster issued. A renewal drops the oldest of them. */
+export const issuerSeries = 'ca';
+/** Maximum links including those of `issuerSeries`. They have extra room, because a client cannot shorten its CAs' lists. */
+export const linksWithIssuersMax = 80;
 /** Maximum links to earlier CAs that a renewed certificate passes on, so that rotations of its CA cannot fill its list. */
 export const issuerLinksMax = 8;
 /** Number of credentials of one series, in one chain, that get a principal of their own. */
@@ -85,10 +89,11 @@ export function handOverLinks(
 
 /** @throws {LockstepError} `failed-precondition` if there are too many links. Dropping one would hide an origin. */
 export function requireLinksWithinLimit(links: readonly Link[]): void {
-  if (links.length > linksPerCredentialMax)
+  const own = links.filter(({ series }) => series !== issuerSeries);
+  if (own.length > linksPerCredentialMax || links.length > linksWithIssuersMax)
     throw new LockstepError(
       'failed-precondition',
-      `a credential may derive from at most ${linksPerCredentialMax} principals; request it with a token of a new login`,
+      `a credential may derive from at most ${linksPerCredentialMax} principals, or ${linksWithIssuersMax} with those of its CAs; request it with a token of a new login`,
     );
 }
 

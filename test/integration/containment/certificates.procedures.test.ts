@@ -134,6 +134,29 @@ test('clients log in although each CA was signed with a certificate below its pr
   expect(await admin.works()).toBe(true);
 });
 
+test('a client renews its certificate below two CAs whose signers have many links', async () => {
+  const chain: string[] = [];
+  for (const [parent, mount] of Object.entries({ pki: 'upper', upper: 'lower' })) {
+    let signer = await root.enroll(`${mount}-signer`);
+    for (let depth = 0; depth < 10; depth++) signer = await signer.obtain('auth/token/create');
+    await root.ask(`sys/mounts/${mount}`, { type: 'pki' });
+    const request = { common_name: mount, key_type: 'ec' };
+    const csr = await root.ask(`${mount}/intermediate/generate/internal`, request, 'data.csr');
+    const ttl = `${99 - chain.length}h`;
+    const certificate = await signer.ask(`${parent}/root/sign-intermediate`, { csr, ttl }, 'data.certificate');
+    await root.ask(`${mount}/intermediate/set-signed`, { certificate });
+    chain.unshift(certificate);
+  }
+  await root.ask('lower/roles/web', role);
+  let client = await root.enroll('deep');
+  for (let renewal = 0; renewal < 6; renewal++)
+    client = await logIn(root.with({ cert: [await sign(client, 'lower/sign/web'), ...chain].join('\n') }));
+  const batch = await client.obtain('auth/token/create', { type: 'batch' });
+  expect(await batch.works()).toBe(true);
+  await root.contain('upper-signer');
+  expect([await client.works(), await batch.works()]).toEqual([false, false]);
+});
+
 test("a host's removal revokes its leaf certificate, and spares its CA", async () => {
   const token = await root.ask('sys/hosts/groups/web/invite', { name: 'signing' }, 'data.wrapping_token');
   const { role_id, secret_id } = await root

@@ -14,7 +14,7 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { withLinks } from '@lockstep/auth/token/links';
 import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
-import { appendLinks, linksPerCredentialMax } from '@lockstep/contract/provenance';
+import { appendLinks, linksWithIssuersMax } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
@@ -103,7 +103,7 @@ function inheritLinks(
 ): readonly Link[] {
   const links =
     replaced ?? (auth && readTokenRecordByAccessor(runtime.state(clusterMounts.token), scope.id, auth.accessor)?.links);
-  return appendLinks(links?.slice(0, linksPerCredentialMax) ?? [], caller?.provenance ?? []);
+  return appendLinks(links?.slice(0, linksWithIssuersMax) ?? [], caller?.provenance ?? []);
 }
 
 function buildRecord(

@@ -1,6 +1,6 @@
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { verifyLinks } from '@lockstep/auth/token/signed-links';
-import { issuerLinksMax, linksPerCredentialMax, prependLinks } from '@lockstep/contract/provenance';
+import { issuerLinksMax, issuerSeries, linksWithIssuersMax, prependLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -8,9 +8,6 @@ import { readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { listCredentialMounts } from '../../resolve-mount.ts';
 import type { StateReader } from '../../runtime-interfaces.ts';
 import type { Scope } from '../../scope.ts';
-
-/** The series of the CAs' links above a certificate that this cluster issued. A renewal drops the oldest of them. */
-const issuerSeries = 'ca';
 
 /** Returns the links of a client certificate's issuers, and then its own. All certificates are in DER. */
 export function listChainLinks(
@@ -32,7 +29,7 @@ export function listChainLinks(
     own.filter((link) => !isEarlier(link)),
   );
   const earlier = merge([...own, ...above].filter(isEarlier), required).filter((link) => !required.includes(link));
-  const room = Math.min(issuerLinksMax, linksPerCredentialMax - issuerLinksMax - required.length);
+  const room = Math.min(issuerLinksMax, linksWithIssuersMax - issuerLinksMax - required.length);
   const kept = earlier.filter((link, at) => at < room || isBlocked(tokens, () => [link]));
   return [...required.filter(isEarlier), ...kept, ...required.filter((link) => !isEarlier(link))];
 }
