@@ -54,7 +54,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
   const before = users.find(call.state, fields.username);
   const hasPassword = fields.password !== '' || fields.password_hash !== '';
   if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
-  const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
+  const passwordHash = hasPassword ? await resolvePasswordHash(call, fields, before) : (before?.passwordHash ?? '');
   const isImported = fields.password_hash !== '';
   const stored: User = {
     name: fields.username.toLowerCase(),
@@ -80,7 +80,11 @@ export async function updateUser(
   return await writeUser(call, { ...emptyValues, ...fields });
 }
 
-async function resolvePasswordHash(call: Call, fields: Pick<UserInput, 'password' | 'password_hash'>): Promise<string> {
+async function resolvePasswordHash(
+  call: Call,
+  fields: Pick<UserInput, 'password' | 'password_hash'>,
+  before: User | undefined,
+): Promise<string> {
   const { password, password_hash: hash } = fields;
   if (password !== '' && hash !== '')
     throw new LockstepError('invalid-input', 'give password or password_hash, not both');
@@ -91,6 +95,10 @@ async function resolvePasswordHash(call: Call, fields: Pick<UserInput, 'password
   }
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw fieldError('password', `must be at most ${passwordBytesMax} bytes long`);
+  // An unchanged password keeps its hash, because a containment takes a new hash for a replacement.
+  const argument = before && { password, hash: before.passwordHash };
+  if (argument && (await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument })))
+    return argument.hash;
   return await hashPasswordInWorker(call, password);
 }
 
