@@ -64,6 +64,22 @@ describe('a changed identity', () => {
     expect((await root.contain(entityId)).is_resolved).toBe(true);
   });
 
+  test('keeps a containment open while a role ID alone logs in', async () => {
+    const role = { role_id: 'bare', bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
+    await root.ask('auth/approle/role/bare', role);
+    const entityId = await (await root.obtain('auth/approle/login', { role_id: 'bare' })).lookUp('entity_id');
+    await root.ask(await findAliasPath(entityId), 'DELETE');
+    expect((await root.contain(entityId)).is_resolved).toBe(false);
+    await root.ask('auth/approle/role/bare/role-id', { role_id: 'bare-2' });
+    expect((await root.contain(entityId)).is_resolved).toBe(true);
+  });
+
+  test("does not lead from a host's name to a decoy", async () => {
+    await root.ask('sys/hosts/groups/web/invite', { name: 'web-1' });
+    await root.ask('identity/entity', { name: 'web-1' });
+    expect((await root.send('sys/containment/contain', { principal: 'web-1' })).text).toContain('the host with');
+  });
+
   test('keeps a containment open while the password of a deleted entity logs in', async () => {
     const entityId = await (await root.hire('deleted')).lookUp('entity_id');
     await root.ask(`identity/entity/id/${entityId}`, 'DELETE');
@@ -93,6 +109,53 @@ test('a second entity can neither dismiss items nor release the first', async ()
   for (const client of [second, await second.obtain('auth/token/create-orphan')])
     expect((await client.send('sys/containment/dismiss', { principal, items: listPaths(review) })).status).toBe(403);
   expect((await second.send('sys/containment/release', { principal })).status).toBe(403);
+});
+
+test.for(['before', 'after'])('lists a user that the thief created, who logs in %s the scan', async (name) => {
+  const [principal, user] = [`creator-${name}`, `auth/userpass/users/${name}`];
+  await (await root.enroll(principal)).ask(user, { password: 'pw', token_policies: 'all' });
+  if (name === 'after') await root.contain(principal);
+  const backdoor = await root.obtain(`auth/userpass/login/${name}`, { password: 'pw' });
+  const entityId = await backdoor.lookUp('entity_id');
+  if (name === 'before') await root.contain(principal);
+  expect.soft((await backdoor.send('sys/containment/dismiss', { principal, items: user })).status).toBe(403);
+  expect.soft((await backdoor.send('sys/containment/release', { principal })).status).toBe(403);
+  await root.ask(user, 'DELETE');
+  await root.ask('sys/containment/dismiss', { principal, items: user });
+  expect(listPaths((await root.readStatus(principal)).review)).toEqual([`identity/entity/id/${entityId}`]);
+  await root.contain(entityId);
+  expect((await root.readStatus(principal)).is_resolved).toBe(true);
+});
+
+test('a colleague whose user a departed person created can resolve her containment, but her spared token cannot', async () => {
+  const principal = 'departed';
+  const departed = await root.enroll(principal);
+  const [spared, colleague] = [await departed.obtain('auth/token/create-orphan'), await departed.hire('colleague')];
+  const items = listPaths((await root.contain(principal, { since: '0s' })).review);
+  expect(await spared.works()).toBe(true);
+  expect((await spared.send('sys/containment/dismiss', { principal, items })).status).toBe(403);
+  expect((await spared.send('sys/containment/release', { principal })).status).toBe(403);
+  await colleague.ask('sys/containment/dismiss', { principal, items });
+  expect((await root.readStatus(principal)).is_resolved).toBe(true);
+});
+
+test('setting the same password again does not replace it', async () => {
+  await root.hire('same');
+  await root.contain('same');
+  for (const password of ['pw', 'new']) {
+    await root.ask('auth/userpass/users/same', { password });
+    expect((await root.readStatus('same')).is_resolved).toBe(password === 'new');
+  }
+});
+
+test("lists the reads of a token's successors whose certificates have no name", async () => {
+  const clients = [await root.enroll('nameless')];
+  for (let at = 0; at < 4; at++)
+    clients.push(await root.with({ cert: await sign(clients[at] ?? root, '') }).obtain('auth/cert/login'));
+  const [leaked = root, successor = root] = clients.slice(-2);
+  await successor.ask('secret/data/a');
+  await successor.ask('auth/token/revoke-self', {});
+  expect(listPaths((await root.contain(leaked.token)).replace)).toEqual(['secret/data/a']);
 });
 
 test('lists a certificate from a role that briefly stored none', async () => {
@@ -141,6 +204,13 @@ describe('an import', () => {
     await (await root.enroll('demoted', 'old')).ask('old/config/crl');
     await root.ask('sys/policy/old', 'DELETE');
     expect(listKinds(await root.contain('demoted'))).toEqual(['imported-certificate']);
+  });
+
+  test('is listed for a principal whose policy is gone', async () => {
+    await enable('old', 'pki');
+    await importCertificate();
+    await root.enroll('idle', 'gone');
+    expect(listKinds(await root.contain('idle'))).toEqual(['imported-certificate']);
   });
 
   test('of a lease reopens a containment', async () => {

@@ -27,6 +27,7 @@ const stolen = { ...orders, runs_on: { github: own } };
 const denied = 'permission denied';
 
 const logInAsThief = (session: Session) => logInAsJob(session, name, { ...own, ref: 'refs/heads/main' });
+const approve = (admin: Session, place: object) => admin.write('sys/service-owners/shop', { runs_on: [place] });
 const canRead = async (session: Session) => (await session.status('GET', secret)) === 200;
 const confirm = async (session: Session) =>
   session.write(`${path}/confirm`, { version: await session.read('data.version', path) });
@@ -185,8 +186,6 @@ test.for(['service', 'host'])('lists the reads of a deleted %s of a token withou
 });
 
 describe.concurrent('a service that keeps running', () => {
-  const approve = (admin: Session, place: object) => admin.write('sys/service-owners/shop', { runs_on: [place] });
-
   test.for(['an owner record', 'a colleague'])('awaits a confirmation if %s chose its place', async (who) => {
     const { admin, ann, bob, operator } = await createShop();
     await (who === 'a colleague' ? bob.write(path, { ...orders, files: {} }) : approve(admin, job));
@@ -369,6 +368,25 @@ describe.concurrent('a service that keeps running', () => {
     });
   });
 
+  test('leaves the evidence incomplete if it may have read a rotated account', async () => {
+    const { admin, ann, bob, operator } = await createShop();
+    await approve(admin, stolen.runs_on);
+    await admin.write('sys/mounts/db', { type: 'database' });
+    const connection_url = 'postgresql://{{username}}:{{password}}@127.0.0.1:1/shop';
+    const connection = { plugin_name: 'postgresql-database-plugin', connection_url, allowed_roles: '*' };
+    await admin.write('db/import/config/shop', { ...connection, username: 'admin', password: 'admin' });
+    const role = { db_name: 'shop', username: 'app', rotation_period: '700h', last_rotation_ms: Date.now() };
+    await admin.write('db/import/static-roles/app', { ...role, password: 'one' });
+    await admin.write('sys/policies/acl/default', { policy: rule('db/static-creds/app', 'read') });
+    await ann.write(path, stolen);
+    await ann.read('data', 'db/static-creds/app');
+    const { id } = (await operator.contain(ann.token)).containment;
+    await admin.write('db/import/static-roles/app', { ...role, password: 'two' });
+    await (await logInAsThief(admin)).read('data', 'db/static-creds/app');
+    await bob.send('DELETE', path);
+    expect((await operator.waitForScan(id)).is_resolved).toBe(false);
+  });
+
   test('leaves the evidence incomplete if it is deleted after the release', async () => {
     const { admin, ann, operator } = await createShop();
     await approve(admin, job);
@@ -489,3 +507,37 @@ test.for(['entity', 'login'])(
     expect((await operator.contain(principal)).replace.items).toMatchObject([{ path: secret, is_certain: true }]);
   },
 );
+
+test('lists an SVID that an approved service obtained after the first scan until it expires', async () => {
+  const { admin, ann, bob, operator } = await createShop();
+  await approve(admin, onHosts.runs_on);
+  for (const one of [path, `${path}-old`]) await ann.write(one, onHosts);
+  await ann.send('DELETE', `${path}-old`);
+  const host = await enrollHost(admin, 'web-1', []);
+  const mint = () =>
+    host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', { audience: 'lockstep', workload: { name } });
+  await mint();
+  const { containment, valid_elsewhere: first } = await operator.contain(ann.token);
+  node.advance(2_000);
+  await mint();
+  await bob.send('DELETE', path);
+  const { valid_elsewhere: last } = await operator.waitForScan(containment.id);
+  const [firstMs = 0, lastMs] = [first, last].map(({ items }) => Date.parse(items[0]?.valid_until ?? ''));
+  expect(lastMs).toBeGreaterThan(firstMs);
+});
+
+test('reports a restore that lost the reads of an approved service after the block', async () => {
+  const { admin, ann, bob, operator } = await createShop();
+  await approve(admin, stolen.runs_on);
+  await ann.write(path, stolen);
+  const { id } = (await operator.contain(ann.token)).containment;
+  node.advance(2_000);
+  await operator.contain(id);
+  const cluster = new Client({ node });
+  const { bytes } = await cluster.send('sys/storage/raft/snapshot');
+  expect(await canRead(await logInAsThief(admin))).toBe(true);
+  await operator.contain(id);
+  await cluster.ask('sys/storage/raft/snapshot', bytes);
+  await bob.send('DELETE', path);
+  expect((await operator.waitForScan(id)).evidence.is_complete).toBe(false);
+});

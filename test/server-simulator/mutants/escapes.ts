@@ -16,6 +16,12 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/containment/other-entities.ts', from: 'subjects.add(subject);', to: '' }],
   },
   {
+    name: 'login-of-written-role-is-not-listed',
+    invariant: 'escape/works',
+    workloads: ['escapes'],
+    patches: [{ module: '/containment/other-entities.ts', from: 'found.set(item.id, item);', to: '' }],
+  },
+  {
     name: 'disabled-mount-hides-entity',
     invariant: 'escape/unlisted',
     workloads: ['escapes'],

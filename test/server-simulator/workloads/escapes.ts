@@ -131,6 +131,19 @@ const disableSecondMount: Escape = async (theft, random) => {
   return principal;
 };
 
+const createRole: Escape = async (theft) => {
+  const [{ write }, role_id] = [theft.world, theft.name];
+  const { client_token: token, entity_id } = requireOk(await theft.logins[0].logIn(role_id)).auth;
+  const path = `auth/escape/role/${role_id}`;
+  await write(`sys/policies/acl/${role_id}`, allow(path));
+  await write(`identity/entity/id/${entity_id}`, { policies: role_id });
+  await write(path, { role_id, token_policies: group }, { token });
+  // Like a password, another's secret ID has no link to the thief.
+  const { secret_id } = (await write<{ secret_id: string }>(`${path}/secret-id`)).data;
+  await readSecret(theft, (await write('auth/escape/login', { role_id, secret_id }, anonymous)).auth.client_token);
+  return `entity:${entity_id}`;
+};
+
 const defineService = (name: string): object => ({
   owner: group,
   runs_on: { hosts: group },
@@ -173,6 +186,7 @@ const escapes = [
   changeRoleId,
   logInTwice,
   disableSecondMount,
+  createRole,
   interceptInvitation,
   declareApprovedService,
 ];

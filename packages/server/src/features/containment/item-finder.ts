@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { createLink } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
@@ -14,7 +14,6 @@ import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts
 import { resolveKvPath } from '../../request/kv-path.ts';
 import { isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
-import { findGrant } from '../inventory/grants.ts';
 import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
 import {
   iterateCallers,
@@ -42,10 +41,11 @@ import { findExposed, listExposures, listUsedRoutes } from '../../request/invent
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
 import { findUnrevoked } from './unrevoked-finder.ts';
 import { readStoredCaller } from '../../apply/inventory/records.ts';
-import { explainUntracedLogins, findOtherEntities } from './other-entities.ts';
+import { explainUntracedLogins, findOtherEntities, findRedefinedLogins } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
-import { findReach, listAcls, type PolicyHolder } from './reach.ts';
-import { scanFormerEntities, scanSecretIdEntities } from './changed-logins.ts';
+import { findReach, listAcls, listOwnPolicies, type PolicyHolder } from './reach.ts';
+import { findUnnamedPredecessor, scanFormerEntities, scanSecretIdEntities } from './changed-logins.ts';
+import { findApprovalEndMs } from './suspension-monitor.ts';
 import { UseSummary } from './use-summary.ts';
 import { formatSubject } from '../../apply/inventory/keys.ts';
 
@@ -72,7 +72,7 @@ const rollbackProblem =
   'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate cannot log in, but is on no CRL. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
 
 const replacementProblem =
-  'A service that the principal wrote has read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
+  'A service that the principal wrote may have read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
 
 /** Lists what a principal has read, changed and obtained. If uses may be missing, adds all that it could reach. */
 export function findItems(search: ItemSearch): Promise<FoundItems> {
@@ -106,6 +106,8 @@ class ItemFinder {
   #rollbackMs = 0;
   #checks = 0;
   #hasDerived = false;
+  /** True if an unlinked use may have followed the rotation of a listed account or key. Such a use has no revision. */
+  #hasReadRotated = false;
   /** The recorded caller of a contained token. */
   readonly #caller: UseCaller | undefined;
   /** The series of a contained token without an entity, which the callers of its descendants record. */
@@ -133,7 +135,8 @@ class ItemFinder {
     for await (const id of scanSecretIdEntities(runtime, tally)) entityIds.add(id);
     // The lower bound can be the creation of the latest entity.
     if (containment.kind === 'secret-id' && entityIds.size > 1) this.#fromMs = 0;
-    this.#checkRecord();
+    const approvalEndMs = await findApprovalEndMs(runtime, containment);
+    this.#checkRecord(Math.max(this.#search.untilMs, approvalEndMs));
     const callers = await this.#addCallers(entityIds);
     const hasReadReplacement = await this.#addServiceUses(callers);
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
@@ -148,10 +151,11 @@ class ItemFinder {
       this.#problems.add(
         'The principal has no entity, so the uses of its batch tokens and of its deleted tokens are unknown.',
       );
-    const holders = [...(await this.#listOwnPolicies([...entityIds][0] ?? '')), ...callers, ...tally.callers.values()];
+    const own = await listOwnPolicies(runtime, call, tally, [...entityIds][0] ?? '');
+    const holders = [...own, ...callers, ...tally.callers.values()];
     if (this.#problems.size > 0) await this.#addAllowed(holders);
     await this.#addUnrevoked(holders);
-    if (hasReadReplacement) this.#problems.add(replacementProblem);
+    if (hasReadReplacement || (approvalEndMs > 0 && this.#hasReadRotated)) this.#problems.add(replacementProblem);
     const detached = [...this.#detachedPaths].filter((path) => path !== '').join(', ');
     if (this.#detachedPaths.size > 0)
       this.#problems.add(
@@ -200,7 +204,8 @@ class ItemFinder {
   async #addOtherEntities(): Promise<void> {
     const { runtime, tally } = this.#search;
     const { items, tracedMounts } = await findOtherEntities(runtime, tally.scope, tally.containment);
-    for (const item of items) this.#add(item);
+    const redefined = await findRedefinedLogins(runtime, tally.containment, [...this.#items.values()]);
+    for (const item of [...items, ...redefined]) this.#add(item);
     for await (const problem of explainUntracedLogins(runtime, tally, tracedMounts)) this.#problems.add(problem);
   }
 
@@ -251,6 +256,7 @@ class ItemFinder {
     const hasHandovers = kind === 'certificate' || sparedUntilMs < blockedMs;
     const callers: UseCaller[] = [];
     const principals = new Set(tally.containment.principals);
+    const predecessorId = await findUnnamedPredecessor(runtime, tally);
     for await (const caller of iterateCallers(runtime)) {
       const isOwnLogin = principals.has(caller.login);
       if (isOwnLogin) this.#checkEntity(caller, entityIds);
@@ -258,10 +264,12 @@ class ItemFinder {
       const isKnown = isOwnLogin || caller.id === callerId || tally.callers.has(caller.id);
       const isDirect = entityIds.has(caller.entityId) || links.some(({ isHandedOver }) => !isHandedOver);
       const isDerived = (links.length > 0 && hasHandovers) || this.#hasAncestorInSeries(caller);
-      if (!isKnown && !isDirect && !isDerived) continue;
+      const isSuccessor = hasHandovers && caller.linkedEntities.some(({ entityId }) => entityId === predecessorId);
+      if (!isKnown && !isDirect && !isDerived && !isSuccessor) continue;
       if (!this.#checkNamespace(caller)) continue;
       callers.push(caller);
-      const isCertain = isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || sparedUntilMs === 0));
+      const isCertain =
+        isKnown || ((kind === 'entity' || kind === 'spiffe-id') && (isDirect || (isDerived && sparedUntilMs === 0)));
       await this.#addUses(caller, isCertain);
     }
     return callers;
@@ -328,8 +336,8 @@ class ItemFinder {
         await this.#addMatching(scope, mount, (path, needed) => needed === capability && path.startsWith(folder));
   }
 
-  #checkRecord(): void {
-    const { runtime, tally, flush, untilMs, unlinked } = this.#search;
+  #checkRecord(untilMs: number): void {
+    const { runtime, tally, flush, unlinked } = this.#search;
     const evidence = readEvidence(runtime, tally.scope, flush, { withDescendants: true });
     const format = (ms: number): string => new Date(ms).toISOString();
     if (this.#fromMs < evidence.startMs && evidence.startMs <= flush.nowMs - useRetentionMs)
@@ -350,19 +358,6 @@ class ItemFinder {
       this.#problems.add(
         `Orphan tokens, leases, secret IDs and certificates that record no origin were not revoked: ${count}.`,
       );
-  }
-
-  async #listOwnPolicies(entityId: string): Promise<readonly PolicyHolder[]> {
-    const { runtime, call, tally } = this.#search;
-    const { containment, scope: home } = tally;
-    const grants = await mapYielding(listLogins(runtime, home, containment), ({ mount, path = '' }) =>
-      findGrant(runtime, home, { job: call }, mount.path + path),
-    );
-    return [containment, ...grants].map((one) => ({
-      namespace: home.id,
-      entityId,
-      policies: one?.policies ?? [],
-    }));
   }
 
   async #addAllowed(holders: readonly PolicyHolder[]): Promise<void> {
@@ -431,6 +426,9 @@ class ItemFinder {
       validUntilMs,
       blockedMs: tally.containment.blockedMs,
     });
+    if (recorded?.isUnlinked && !recorded.revision && recorded.lastMs + useResolutionMs > this.#search.untilMs)
+      this.#hasReadRotated ||=
+        (readItem(getStore(runtime), tally.containment.key, item.id) ?? item).revision !== item.revision;
     const isComparable =
       recorded?.revision === undefined || mount.engine.inventory?.secrets?.isRetained(state, name, recorded.revision);
     const isSameAccount =

@@ -1,5 +1,6 @@
 // Finds the other entities as which a contained entity's credential has logged in. They are listed instead of blocked, because
 // clients can share a subject. See "Other entities" in docs/design/containment.md.
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -7,10 +8,11 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { serviceRolePrefix } from '@lockstep/service/names';
 import type { Gap, UseCaller } from '../../apply/inventory/facts.generated.ts';
+import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { getCallScope, isWithin, type Scope } from '../../request/scope.ts';
-import { scanScopes } from '../inventory/credentials.ts';
+import { findScope, getCallScope, isWithin, type Scope } from '../../request/scope.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
 import { iterateDetachedLogins, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
@@ -23,7 +25,7 @@ import {
   sparingRevision,
 } from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
-import { getStore } from './store.ts';
+import { getStore, isSpared } from './store.ts';
 
 /**
  * Searches the recorded logins of the operator's namespace and its descendants.
@@ -68,12 +70,73 @@ export async function findOtherEntities(
   return { items: [...inside.values(), ...outside.values()], tracedMounts };
 }
 
-/** Returns the items for the logins after the last scan. An external credential works until its own system has revoked it. */
+/** Returns an item for each entity that has logged in as a user or role that the principal wrote, according to `items`. */
+export async function findRedefinedLogins(
+  runtime: StateReader,
+  containment: Containment,
+  items: readonly ContainmentItem[],
+): Promise<readonly ContainmentItem[]> {
+  const found = new Map<string, ContainmentItem>();
+  const changes = items.filter((item) => isLoginChange(runtime, containment, item));
+  const isContained = ({ namespace, entityId }: Pick<UseCaller, 'namespace' | 'entityId'>): boolean =>
+    containment.principals.includes(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
+  for (const [id, some] of Map.groupBy(changes, ({ mount }) => mount)) {
+    const [mount, scope] = [findItemMount(runtime, id), findScope(runtime, NamespaceId(some[0]?.namespace ?? ''))];
+    if (mount === undefined || scope === undefined) continue;
+    const byRole = Map.groupBy(some, ({ path }) => path.toLowerCase().split('/')[path.startsWith('import/') ? 2 : 1]);
+    for await (const use of iterateUsesOfPath(runtime, scope, `${mount.path}login`)) {
+      const { caller, capability, lastMs } = use;
+      if (capability !== 'login' || [caller, ...caller.linkedEntities].some(isContained)) continue;
+      if (caller.entityId === '' || lastMs + useResolutionMs + runtime.time.offsetMs <= containment.createdMs) continue;
+      const { createdMs = 0 } = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId) ?? {};
+      // A role's new clients do not count after its review.
+      const written = byRole.get(caller.role.toLowerCase()) ?? [];
+      if (written.every(({ dismissedMs }) => dismissedMs > 0 && dismissedMs < createdMs)) continue;
+      const item =
+        found.size >= otherEntitiesMax
+          ? createUnknownLoginsItem(runtime, scope, containment)
+          : { ...createEntityItem(runtime, use, containment), isCertain: false };
+      found.set(item.id, item);
+    }
+  }
+  return [...found.values()];
+}
+
+function isLoginChange(runtime: StateReader, containment: Containment, item: ContainmentItem): boolean {
+  return (
+    item.kind === 'change' && item.mountPath.startsWith('auth/') && !isSpared(runtime, containment, item.lastUsedMs)
+  );
+}
+
+interface LateSearch {
+  readonly stored: readonly ContainmentItem[];
+  readonly flushMembers: FlushMembers;
+}
+
+/** Returns the items for the logins after the last scan. */
 export async function findLateItems(
   runtime: Runtime,
   call: Call,
   containment: Containment,
-  { stored, flushMembers }: { readonly stored: readonly ContainmentItem[]; readonly flushMembers: FlushMembers },
+  search: LateSearch,
+): Promise<readonly ContainmentItem[]> {
+  const { stored, flushMembers } = search;
+  if (stored.some((item) => isLoginChange(runtime, containment, item))) await runtime.withoutTracking(flushMembers);
+  const items = [
+    ...(await findRedefinedLogins(runtime, containment, stored)),
+    ...(await findLateExternalLogins(runtime, call, containment, search)),
+  ];
+  const late = new Map(items.map((item) => [item.id, item]));
+  for (const { id } of stored) late.delete(id);
+  return filterVisibleItems(runtime, call, containment, [...late.values()]);
+}
+
+/** An external credential works until its own system has revoked it. */
+async function findLateExternalLogins(
+  runtime: Runtime,
+  call: Call,
+  containment: Containment,
+  { stored, flushMembers }: LateSearch,
 ): Promise<readonly ContainmentItem[]> {
   if (containment.release !== undefined) return [];
   const scope = getCallScope(call);
@@ -99,14 +162,7 @@ export async function findLateItems(
   );
   const unknown = [...(hasGap ? [scope] : []), ...(hasOuterGap ? [top] : [])];
   const { items } = await findOtherEntities(runtime, scope, containment);
-  const late = new Map(
-    [...items, ...unknown.map((one) => createUnknownLoginsItem(runtime, one, containment))].map((item) => [
-      item.id,
-      item,
-    ]),
-  );
-  for (const { id } of stored) late.delete(id);
-  return filterVisibleItems(runtime, call, containment, [...late.values()]);
+  return [...items, ...unknown.map((one) => createUnknownLoginsItem(runtime, one, containment))];
 }
 
 /** Yields a problem for each login without a recorded subject whose credential may have another entity. */

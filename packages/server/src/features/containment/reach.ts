@@ -3,6 +3,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
+import { readPolicy } from '@lockstep/policy/read-policy';
+import { getServicePolicyName } from '@lockstep/service/names';
+import { getScanState } from '../inventory/credentials.ts';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { listIdentityPolicies, readIdentity } from '../../request/authenticate.ts';
 import type { Runtime } from '../../request/runtime.ts';
@@ -13,9 +16,11 @@ import { createJobContext } from '../inventory/reports/run-report.ts';
 import { resolveAccess, type Subject, listRolePolicies, readRoles } from '../inventory/reports/subjects.ts';
 import type { ReportContext } from '../inventory/reports/context.ts';
 import type { CredentialTally } from './credential-tally.ts';
+import { findGrant } from '../inventory/grants.ts';
+import { listLogins } from './items.ts';
 
 export type PolicyHolder = Pick<UseCaller, 'namespace' | 'entityId' | 'policies'>;
-type PathAcl = Pick<Acl, 'grantsBelow' | 'capabilities'>;
+export type PathAcl = Pick<Acl, 'grantsBelow' | 'capabilities'>;
 
 interface Reach {
   /** False if the search has reached a limit, or a mount does not declare its edges. */
@@ -50,6 +55,23 @@ export async function findReach(
   };
 }
 
+/** Lists the policies of a contained token, and those of a contained entity's users and roles. */
+export async function listOwnPolicies(
+  runtime: Runtime,
+  call: Pick<Call, 'now' | 'signal'>,
+  { containment, scope: home }: CredentialTally,
+  entityId: string,
+): Promise<readonly PolicyHolder[]> {
+  const grants = await mapYielding(listLogins(runtime, home, containment), ({ mount, path = '' }) =>
+    findGrant(runtime, home, { job: call }, mount.path + path),
+  );
+  return [containment, ...grants].map((one) => ({
+    namespace: home.id,
+    entityId,
+    policies: one?.policies ?? [],
+  }));
+}
+
 /** Lists the roles of an entity's user, host or service, because a gap can have all its logins. */
 async function listLoginRoles(context: ReportContext, entityId: string): Promise<readonly PolicyHolder[]> {
   const { graph, scope } = context;
@@ -62,14 +84,19 @@ async function listLoginRoles(context: ReportContext, entityId: string): Promise
     .map((role) => ({ namespace: scope.id, entityId, policies: listRolePolicies(role) }));
 }
 
-/** Returns the current ACLs of the holders themselves. */
+/** Returns the current ACLs of the holders themselves. A deleted policy may have allowed anything, unless it was a service's. */
 export async function listAcls(
   runtime: Runtime,
   holders: readonly PolicyHolder[],
   scope: Scope,
-): Promise<ReadonlySet<Acl | undefined>> {
-  const subjects = await listSubjects(runtime, holders);
-  return new Set(await mapYielding(subjects, (subject) => resolveAccess(runtime, subject, scope)?.acl));
+): Promise<ReadonlySet<PathAcl | undefined>> {
+  const acls = await mapYielding(await listSubjects(runtime, holders), (subject) => {
+    const state = getScanState(runtime, subject.scope.mounts.policy);
+    const isDeleted = (name: string): boolean => !name.startsWith(getServicePolicyName('')) && !readPolicy(state, name);
+    if (isWithin(scope, subject.scope.id) && subject.policies.some(isDeleted)) return unlimited;
+    return resolveAccess(runtime, subject, scope)?.acl;
+  });
+  return new Set(acls);
 }
 
 /** A holder keeps its policies although its entity has been disabled or deleted since. */

@@ -43,7 +43,7 @@ export async function dismissItems(
   const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
-  requireUnlistedCaller(call, stored);
+  requireUnlistedCaller(call, containment, stored);
   const open = new Set(await filterOpenItems(runtime, call, stored));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
@@ -147,7 +147,7 @@ export async function release(
   // The logins after a release have a new credential, so the status stops searching them.
   const stored = await listItems(runtime, containment);
   const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
-  requireUnlistedCaller(call, [...stored, ...items]);
+  requireUnlistedCaller(call, containment, [...stored, ...items]);
   const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
@@ -166,8 +166,14 @@ export async function release(
   };
 }
 
-/** A thief can hold a listed entity, which is not blocked. */
-function requireUnlistedCaller({ caller }: Call, items: readonly ContainmentItem[]): void {
+/** A thief can hold a listed entity or a spared credential, which are not blocked. */
+function requireUnlistedCaller(
+  { caller }: Call,
+  { principals, sparedUntilMs }: Containment,
+  items: readonly ContainmentItem[],
+): void {
+  if (caller?.provenance.some(({ principal, timeMs }) => timeMs <= sparedUntilMs && principals.includes(principal)))
+    throw new LockstepError('denied', 'this token derives from the contained principal; use another token');
   const linked = toLinkedEntities(caller?.provenance ?? []);
   const isCaller = ({ name, revision }: ContainmentItem): boolean =>
     linked.some(({ entityId, isHandedOver }) => entityId === name && !(isHandedOver && revision === sparingRevision));

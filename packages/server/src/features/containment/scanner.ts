@@ -28,7 +28,7 @@ import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './l
 import { type RevocationResult, revokeMatching } from './revoke-matching.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
-import { SuspensionMonitor } from './suspension-monitor.ts';
+import { findApprovalEndMs, SuspensionMonitor } from './suspension-monitor.ts';
 import { UnlinkedCredentials } from './unlinked-credentials.ts';
 
 interface ScannerOptions {
@@ -196,10 +196,13 @@ export class ContainmentScanner {
     const { runtime } = this.#options;
     const { key, tenant, blockedMs } = search.tally.containment;
     const { items: found, problems } = await findItems(search);
-    const added = await filterYielding(
-      found,
-      ({ id }) => readItem(getStore(runtime), key, id)?.blockedMs !== blockedMs,
-    );
+    const approvalEndMs = await findApprovalEndMs(runtime, search.tally.containment);
+    const added = await filterYielding(found, ({ id, validUntilMs }) => {
+      const known = readItem(getStore(runtime), key, id);
+      if (known?.blockedMs !== blockedMs) return true;
+      // A service that outlasted the block can have obtained later credentials.
+      return known.dismissedMs < approvalEndMs && known.validUntilMs > 0 && known.validUntilMs < validUntilMs;
+    });
     const fitting = added.slice(0, countRoom(runtime, 'items', tenant));
     await recordInBatches(runtime, fitting, {
       countMax: recordsPerBatchMax,

@@ -16,7 +16,7 @@ import { findScope, getRoutingState, type Scope } from '../../request/scope.ts';
 import { listAuthorLinks, listServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanServices } from '../inventory/credentials.ts';
 import { iterateCallers, iterateUsesBelow, iterateUsesOfCaller, type Use } from '../inventory/uses/read-uses.ts';
-import { getStore } from './store.ts';
+import { getStore, isSpared } from './store.ts';
 
 /** Collects the services that a principal wrote, from their records and from its uses. */
 export class WrittenServices {
@@ -46,9 +46,7 @@ export class WrittenServices {
   }
 
   addUse({ scope, path, capability, lastMs, isMerged }: Use): void {
-    const { sparedUntilMs, blockedMs } = this.#containment;
-    const latestMs = Math.min(blockedMs, lastMs + useResolutionMs + this.#runtime.time.offsetMs);
-    if (latestMs <= sparedUntilMs) return;
+    if (isSpared(this.#runtime, this.#containment, lastMs)) return;
     const name = /^sys\/services\/([^/]+)/.exec(path)?.[1];
     if (!['create', 'update'].includes(capability)) return;
     const covers = (folder: string): boolean => isMerged && folder.startsWith(path);

@@ -93,7 +93,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   entity: [
     'review',
-    'The same credential has logged in as this entity; for *, search the audit log. Contain the entity and resolve that containment, or dismiss this item if it is another client.',
+    'This entity has logged in with the same credential, or as a user or role that the principal wrote; for *, search the audit log. Contain the entity and resolve that containment, or dismiss this item if it is another client.',
   ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };

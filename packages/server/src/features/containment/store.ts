@@ -13,6 +13,7 @@ import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../request/scope.ts';
@@ -33,6 +34,11 @@ export function toFactRecord(
 
 export function findContainmentScope(runtime: Pick<StateReader, 'state'>, { key }: Containment): Scope | undefined {
   return findScope(runtime, parseContainmentKey(key).namespace);
+}
+
+/** Reports whether a recorded use, with the time `lastMs`, certainly lies in the period that `since` spares. */
+export function isSpared({ time }: StateReader, { sparedUntilMs, blockedMs }: Containment, lastMs: number): boolean {
+  return Math.min(blockedMs, lastMs + useResolutionMs + time.offsetMs) <= sparedUntilMs;
 }
 
 /** Yields the containments of one namespace or of all, in the order of their keys. */

@@ -50,10 +50,11 @@ export class SuspensionMonitor {
       ({ key, item }) => buildUpdate(runtime, key, item) !== undefined,
     );
     const pauseMs = Math.min(suspensionPauseMsMax, rescanPauseFactor.max * (performance.now() - startMs));
+    const nowMs = changed.length === 0 ? 0 : await runtime.confirmRead(performance.now() + requestDeadlineMs);
     await recordInBatches(runtime, changed, {
       countMax: recordsPerBatchMax,
       build: (part) => {
-        const updates = part.flatMap(({ key, item }) => buildUpdate(runtime, key, item) ?? []);
+        const updates = part.flatMap(({ key, item }) => buildUpdate(runtime, key, item, nowMs) ?? []);
         return { facts: updates.flatMap(({ facts }) => facts), expects: updates.flatMap(({ expects }) => expects) };
       },
     });
@@ -91,6 +92,12 @@ export async function listUnscannedServices(
   return ended.map(({ name }) => name);
 }
 
+/** Returns the cluster time at which the last service that outlasted the block lost its approved place, or 0. */
+export async function findApprovalEndMs(runtime: StateReader, containment: Containment): Promise<number> {
+  const items = await listItems(runtime, containment, 'places');
+  return items.reduce((latestMs, { lastUsedMs }) => Math.max(latestMs, lastUsedMs), 0);
+}
+
 /** Returns the revision that a place item should have now, and whether the approval that it records has ended. */
 function comparePlace(
   runtime: StateReader,
@@ -110,6 +117,7 @@ function buildUpdate(
   runtime: StateReader,
   key: string,
   initial: ContainmentItem,
+  nowMs = 0,
 ): Pick<Transaction, 'facts' | 'expects'> | undefined {
   const state = getStore(runtime);
   const [containment, stored] = [readContainment(state, key), readItem(state, key, initial.id)];
@@ -117,12 +125,13 @@ function buildUpdate(
     return undefined;
   const before = stored ?? initial;
   const { revision, hasEnded } = comparePlace(runtime, containment, before);
+  const isRepeated = hasEnded && (stored !== undefined || readScan(state, key).scannedMs > 0);
+  const lastUsedMs = isRepeated ? nowMs : before.lastUsedMs;
   // A released containment has no more scans, so it keeps the outdated item, which its status reports.
-  const item = hasEnded && containment.release !== undefined ? before : { ...before, revision };
+  const item = hasEnded && containment.release !== undefined ? before : { ...before, revision, lastUsedMs };
   if (item.revision === stored?.revision) return undefined;
   const facts = [toFactRecord(runtime, { type: 'containmentItemsStored', key, items: [item] })];
-  if (hasEnded && (stored !== undefined || readScan(state, key).scannedMs > 0))
-    facts.push(toFactRecord(runtime, { ...containment, type: 'containmentStarted' }));
+  if (isRepeated) facts.push(toFactRecord(runtime, { ...containment, type: 'containmentStarted' }));
   const version = state.version(containmentPrefix + key);
   return { facts, expects: [{ kind: 'unchanged', mount: clusterMounts.token, key: containmentPrefix + key, version }] };
 }

@@ -2,7 +2,7 @@ import { refusesLinks } from '@lockstep/auth/token/containment/blocks';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { readForgottenLeaseMs, scanAbandonedLeases } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import type { Acl } from '@lockstep/policy/acl';
+import type { PathAcl } from './reach.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { resolveServiceLinks } from '../../request/service-links.ts';
@@ -36,7 +36,7 @@ const forgottenProblem =
 export async function* findUnrevoked(
   search: UnrevokedSearch,
   summary: UseSummary,
-  listAcls: (scope: Scope) => Promise<ReadonlySet<Acl | undefined>>,
+  listAcls: (scope: Scope) => Promise<ReadonlySet<PathAcl | undefined>>,
 ): AsyncGenerator<ItemDraft | string> {
   const { runtime, tally } = search;
   const pacer = { yieldedAtMs: performance.now() };
@@ -44,7 +44,7 @@ export async function* findUnrevoked(
   for await (const scope of scanScopes(runtime, tally.scope)) {
     const forgottenMs = readForgottenLeaseMs(getScanState(runtime, scope.mounts.lease));
     if (forgottenMs > Math.max(0, tally.containment.createdMs - runtime.time.offsetMs)) yield forgottenProblem;
-    let acls: ReadonlySet<Acl | undefined> | undefined;
+    let acls: ReadonlySet<PathAcl | undefined> | undefined;
     for await (const item of scanCandidates(search, scope)) {
       await yieldIfTimeSliceElapsed(pacer);
       acls ??= await listAcls(scope);
@@ -88,7 +88,7 @@ async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, sc
 
 const getLeasePath = (id = ''): string => id.slice(0, id.lastIndexOf('/'));
 
-function mayObtain(runtime: StateReader, acl: Acl, { kind, mount, name = '' }: ItemDraft): boolean {
+function mayObtain(runtime: StateReader, acl: PathAcl, { kind, mount, name = '' }: ItemDraft): boolean {
   if (kind !== 'lease') return acl.grantsBelow(findItemMount(runtime, mount)?.path ?? '');
   return acl.capabilities(getLeasePath(name)).some((one) => one !== 'deny' && one !== 'list');
 }

@@ -114,7 +114,7 @@ export async function resolvePrincipal(
   if (found.length > 1)
     throw new LockstepError(
       'invalid-input',
-      `the name matches several principals; use one of ${found.map(({ name }) => name).join(', ')}`,
+      `the name matches several principals; use one of ${found.map(formatChoice).join(', ')}`,
     );
   if (found[0] !== undefined) return found[0];
   throw new LockstepError(
@@ -123,6 +123,11 @@ export async function resolvePrincipal(
       ? 'this SPIFFE ID has not logged in to this namespace; if it is correct, write spiffe-id: before it'
       : `no entity, login, token, accessor, lease, database user or certificate of this namespace has that name; ${unstoredCredentialHint}`,
   );
+}
+
+/** A thief may have renamed the entities, so their names alone could lead to a decoy. */
+function formatChoice({ name, foundBy }: ResolvedPrincipal): string {
+  return foundBy === 'host' || foundBy === 'login' ? `${name} (the ${foundBy} with that name)` : name;
 }
 
 /** Like {@link resolvePrincipal}, but returns every match. */
