@@ -13,7 +13,7 @@ export const mutants: readonly ServerMutant[] = [
     name: 'graph-omits-invitations',
     invariant: 'who-can/missing',
     workloads: ['access-chains'],
-    patches: [{ module: '/hosts/edges.ts', from: "if (to.kind === 'host-group')", to: 'if (false)' }],
+    patches: [{ module: '/services/invitation-edges.ts', from: "if (to.kind === 'host-group')", to: 'if (false)' }],
   },
   {
     name: 'graph-ignores-spellings',

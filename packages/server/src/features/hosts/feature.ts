@@ -3,7 +3,8 @@ import type { Feature } from '../feature.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
-import { hostEdges, invitationEdges } from './edges.ts';
+import { invitationEdges } from '../services/invitation-edges.ts';
+import { hostEdges } from './edges.ts';
 
 export const hostsFeature: Feature = {
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
