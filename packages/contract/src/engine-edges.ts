@@ -44,7 +44,7 @@ export interface Trust {
   readonly signers: readonly string[];
   /** With the wildcards of a policy. Undefined if the names are not known. */
   readonly spiffeIds?: readonly string[];
-  /** True if the login's settings list public keys. */
+  /** True if the login's keys may belong to a transit mount. */
   readonly hasStaticKeys?: boolean;
 }
 
@@ -68,6 +68,11 @@ export function identifyKey(key: KeyObject): readonly string[] {
   } catch {
     return [];
   }
+}
+
+/** Lists the signers that may hold a key which a login trusts. */
+export function identifyTrustedKey(key: KeyObject): readonly string[] {
+  return identifyKey(key).concat(key.asymmetricKeyType === 'ed25519' ? derivedKeySigner : []);
 }
 
 /** Identifies the bundle that a SPIFFE mount of the call's namespace has for a federated trust domain. */

@@ -1,10 +1,12 @@
 import type { EdgeRequest, EngineEdges } from '@lockstep/contract/engine-edges';
-import type { Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
 import { findIssuerById } from './issuers/load-issuer.ts';
 import { issuerPrefix } from './keys.ts';
 import { getAcmeConfig } from './acme/acme-config.ts';
+import { accountPrefix } from './acme/keys.ts';
+import { acmeAccountCodec } from './facts.generated.ts';
 
 /** The settings with which a client can obtain certificates without one of the issuing routes. */
 const settingsPaths = ['config/acme', 'delegations/+'];
@@ -30,13 +32,25 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
         if (issuer === undefined || issuer.record.keyId === '') continue;
         for (const { der } of issuer.chain) for (const id of listKeyIdentifiers(der)) signers.add(id);
       }
-      const { isEnabled, eabPolicy } = getAcmeConfig(state);
       return [
         {
           signers: [...signers],
-          requests: requests.concat(isEnabled && eabPolicy === 'not-required' ? acmeOrder : []),
+          requests: requests.concat((await acceptsUnboundAccounts(state)) ? acmeOrder : []),
         },
       ];
     },
   };
+}
+
+/** Under `new-account-required`, an earlier account without a binding can still order certificates. */
+async function acceptsUnboundAccounts(state: Call['state']): Promise<boolean> {
+  const { isEnabled, eabPolicy } = getAcmeConfig(state);
+  if (!isEnabled || eabPolicy === 'always-required') return false;
+  if (eabPolicy === 'not-required') return true;
+  for await (const key of scanKeys(state, accountPrefix)) {
+    const stored = state.get(key);
+    const account = stored && acmeAccountCodec.decode(stored);
+    if (account?.binding === '' && account.status === 'valid') return true;
+  }
+  return false;
 }

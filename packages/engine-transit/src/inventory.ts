@@ -40,7 +40,7 @@ async function* iterateSigningKeys({ state }: Call): AsyncGenerator<Issuance> {
     ];
     const requests = [
       ...[`sign/${name}`, `sign/${name}/+`].map(
-        (path): EdgeRequest => ({ kind: 'can-issue', path, action: 'sign a JWT for' }),
+        (path): EdgeRequest => ({ kind: 'can-issue', path, action: 'sign a credential for' }),
       ),
       ...exports.map((path) => ({ ...keyExport, path })),
     ];

@@ -1,4 +1,4 @@
-import { createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import type {
   AccessChain,
   ImpactReport,
@@ -286,7 +286,7 @@ describe('trust', () => {
     await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
     for (const type of ['aes256-gcm96', 'ed25519', 'mldsa-44']) await tenant.write(`transit/keys/${type}`, { type });
     await tenant.write('transit/keys/jwt/rotate');
-    expect(await follow(tenant, 'transit/sign/jwt')).toBe('sign a JWT for app?');
+    expect(await follow(tenant, 'transit/sign/jwt')).toBe('sign a credential for app?');
     expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
   });
 
@@ -298,7 +298,9 @@ describe('trust', () => {
     await tenant.write('auth/jwt/config', { jwt_validation_pubkeys: [key.export({ type: 'spki', format: 'pem' })] });
     await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
     const name = await createGroup(other, rule('transit/sign/jwt', 'update'));
-    expect(findChain(await reportPath(root.in(tenant.namespace), 'kv/secret'), name)).toBe('sign a JWT for app?');
+    expect(findChain(await reportPath(root.in(tenant.namespace), 'kv/secret'), name)).toBe(
+      'sign a credential for app?',
+    );
     expect(JSON.stringify(await reportPath(tenant, 'kv/secret'))).not.toContain(other.namespace);
   });
 
@@ -337,6 +339,45 @@ describe('trust', () => {
     ]);
   });
 
+  test("follows a group's templated rule for future members, except to their own passwords", async () => {
+    const tenant = await createTenant('userpass');
+    const name = `{{identity.entity.aliases.${await tenant.read('data.accessor', 'sys/auth/userpass')}.name}}`;
+    await tenant.write('auth/token/roles/ann', { allowed_policies: 'reader' });
+    await tenant.write('auth/userpass/users/ann', { password: 'long-password', ...reader });
+    expect(await follow(tenant, `auth/token/create/${name}`)).toBe('create a token with ann?');
+    expect(await follow(tenant, `auth/userpass/users/${name}/password`)).toBeUndefined();
+  });
+
+  test.each(['id', 'name'])('includes a new user who can write its future entity by %s', async (key) => {
+    const tenant = await createTenant('userpass');
+    const own = rule(
+      `identity/entity/${key}/{{identity.entity.${key}}}`,
+      'update',
+      'allowed_parameters = { metadata = [] }',
+    );
+    await tenant.write('sys/policies/acl/own', { policy: own + rule('kv/{{identity.entity.metadata.team}}', 'read') });
+    await tenant.write('auth/userpass/users/ann', { password: 'long-password', token_policies: 'own' });
+    expect(findChain(await reportPath(tenant, 'kv/secret'), 'ann')).toBe('set a value of a policy template?');
+  });
+
+  test.each(['cert', 'spiffe'])("leads from a CA's key in transit to a %s login", async (method) => {
+    const tenant = await createTenant(method, 'transit', 'pki');
+    await tenant.write('transit/keys/ca', { type: 'ecdsa-p256', exportable: true });
+    const pem_bundle = await tenant.read('data.keys.1', 'transit/export/signing-key/ca');
+    await tenant.write('pki/keys/import', { pem_bundle, key_name: 'ca' });
+    const bundle = await tenant.writeFor('data.certificate', 'pki/root/generate/existing', {
+      common_name: 'Root',
+      key_ref: 'ca',
+    });
+    if (method === 'cert') await tenant.write('auth/cert/certs/app', { ...reader, certificate: bundle });
+    else {
+      await tenant.write('auth/spiffe/config', { trust_domain: 'other.org', profile: 'static', bundle });
+      await tenant.write('auth/spiffe/role/app', { ...reader, workload_id_patterns: 'app' });
+    }
+    expect(await follow(tenant, 'transit/sign/ca')).toBe('sign a credential for app?');
+    expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
+  });
+
   test('drops a denial through a token role without policy lists, in both reports', async () => {
     const tenant = await createTenant('jwt');
     await tenant.write('auth/token/roles/plain');
@@ -358,6 +399,19 @@ describe('trust', () => {
     expect(await reportPath(tenant, 'kv/other')).toMatchObject({ are_chains_complete: true });
   }
 
+  async function createAcmeAccount(directory: string): Promise<void> {
+    const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    const url = `${directory}/new-account`;
+    const nonce = (await fetch(`${directory}/new-nonce`)).headers.get('replay-nonce');
+    const [header, payload] = [{ alg: 'ES256', jwk: publicKey.export({ format: 'jwk' }), nonce, url }, {}].map((part) =>
+      Buffer.from(JSON.stringify(part)).toString('base64url'),
+    );
+    const signature = sign('sha256', Buffer.from(`${header}.${payload}`), { key, dsaEncoding: 'ieee-p1363' });
+    const body = JSON.stringify({ protected: header, payload, signature: signature.toString('base64url') });
+    const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/jose+json' }, body });
+    expect(await response.json()).toMatchObject({ status: 'valid' });
+  }
+
   test('does not know the clients of ACME without account binding', async () => {
     const tenant = await createTenant('cert', 'pki');
     const certificate = await tenant.writeFor('data.certificate', 'pki/root/generate/internal', ca);
@@ -367,6 +421,11 @@ describe('trust', () => {
     expect(await follow(tenant, 'pki/acme/new-eab')).toBe('issue a certificate for app?');
     await tenant.write('pki/config/acme', { eab_policy: 'not-required' });
     await expectPublic(tenant, 'pki/acme/new-order');
+    await createAcmeAccount(`${node.http}/v1/${tenant.namespace}pki/acme`);
+    await tenant.write('pki/config/acme', { eab_policy: 'new-account-required' });
+    await expectPublic(tenant, 'pki/acme/new-order');
+    await tenant.write('pki/config/acme', { eab_policy: 'always-required' });
+    expect(await reportPath(tenant, 'kv/secret')).toMatchObject({ are_chains_complete: true });
   });
 
   test('does not know the clients of an AppRole without secret IDs', async () => {

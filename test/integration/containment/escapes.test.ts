@@ -340,13 +340,15 @@ test('after a gap, lists what the principal could have read as another role', as
   const admin = root.with({ namespace: 'gap/' });
   await admin.ask('sys/auth/approle', { type: 'approle' });
   await admin.ask('sys/mounts/kv', { type: 'kv' });
-  for (const name of ['reachable', 'other']) await admin.ask(`kv/${name}`, { name });
+  for (const name of ['reachable', 'other', 'teams/a']) await admin.ask(`kv/${name}`, { name });
   await admin.ask('sys/policy/job', { policy: 'path "kv/reachable" { capabilities = ["read"] }' });
+  const alias = `identity.entity.aliases.${await admin.ask('sys/auth/approle', undefined, 'data.accessor')}`;
+  await admin.ask('sys/policy/team', { policy: `path "kv/teams/{{${alias}.name}}" { capabilities = ["read"] }` });
   await admin.ask('sys/policy/ci', { policy: 'path "auth/approle/role/job/secret-id" { capabilities = ["update"] }' });
-  await admin.ask('auth/approle/role/job', { token_policies: 'job' });
+  await admin.ask('auth/approle/role/job', { token_policies: 'job,team' });
   await admin.enroll('ci', 'ci');
   const id = await root.ask('sys/namespaces/gap', undefined, 'data.id');
   const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
   node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs) });
-  expect(listPaths((await admin.contain('ci')).replace)).toEqual(['kv/reachable']);
+  expect(listPaths((await admin.contain('ci')).replace)).toEqual(['kv/reachable', 'kv/teams/a']);
 });

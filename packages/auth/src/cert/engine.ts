@@ -1,4 +1,6 @@
 // Routes of the cert auth method, which authenticates clients by their TLS client certificates.
+import type { X509Certificate } from 'node:crypto';
+import { identifyTrustedKey } from '@lockstep/contract/engine-edges';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
@@ -31,9 +33,8 @@ export const cert: Engine = defineEngine<CertFact>({
       findTrust:
         async ({ state }) =>
         (name) => ({
-          signers: tryParseCertificates(certRoles.find(state, name)?.certificate ?? '').flatMap(({ raw }) =>
-            listKeyIdentifiers(raw).slice(0, 1),
-          ),
+          signers: tryParseCertificates(certRoles.find(state, name)?.certificate ?? '').flatMap(listSigners),
+          hasStaticKeys: true,
         }),
     },
   },
@@ -93,4 +94,14 @@ export const cert: Engine = defineEngine<CertFact>({
 
 function isFingerprint(alias: string): boolean {
   return /^(?:[\dA-F]{2}:){31}[\dA-F]{2}$/.test(alias);
+}
+
+function listSigners(certificate: X509Certificate): readonly string[] {
+  const ids = listKeyIdentifiers(certificate.raw).slice(0, 1);
+  try {
+    return [...ids, ...identifyTrustedKey(certificate.publicKey)];
+  } catch {
+    // OpenSSL cannot load a key of an unknown algorithm.
+    return ids;
+  }
 }

@@ -1,9 +1,8 @@
 import {
   declareTrustSettings,
-  derivedKeySigner,
   type EngineEdges,
   identifyIssuerUrl,
-  identifyKey,
+  identifyTrustedKey,
 } from '@lockstep/contract/engine-edges';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { findConfig } from './config.ts';
@@ -14,9 +13,7 @@ export const edges: EngineEdges = {
     const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
     const signers = [
       ...[discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '').map(identifyIssuerUrl),
-      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) =>
-        identifyKey(key).concat(key.asymmetricKeyType === 'ed25519' ? derivedKeySigner : []),
-      ),
+      ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) => identifyTrustedKey(key)),
     ];
     return () => ({ signers, hasStaticKeys: publicKeys.length > 0 });
   },

@@ -2,7 +2,7 @@ import {
   declareTrustSettings,
   type EngineEdges,
   identifyFederation,
-  identifyKey,
+  identifyTrustedKey,
 } from '@lockstep/contract/engine-edges';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import { findBundle, findConfig } from './config.ts';
@@ -17,10 +17,15 @@ export const edges: EngineEdges = {
     const signers = [
       ...(config?.mount ? [identifyFederation(call, config.mount, config.trustDomain)] : []),
       ...(bundle?.roots ?? []).map(({ certificate }) => Buffer.from(certificate.subjectKeyId).toString('hex')),
+      ...(bundle?.roots ?? []).flatMap(({ key }) => identifyTrustedKey(key)),
       // Without an audience, the mount accepts no JWT-SVID.
-      ...(config?.audiences.length ? (bundle?.jwtKeys ?? []) : []).flatMap(({ key }) => identifyKey(key)),
+      ...(config?.audiences.length ? (bundle?.jwtKeys ?? []) : []).flatMap(({ key }) => identifyTrustedKey(key)),
     ];
     const toId = (pattern: string): string => `${spiffeScheme}${config?.trustDomain}/${normalizePattern(pattern)}`;
-    return (role) => ({ signers, spiffeIds: spiffeRoles.find(call.state, role)?.workloadIdPatterns.map(toId) ?? [] });
+    return (role) => ({
+      signers,
+      hasStaticKeys: !config?.mount,
+      spiffeIds: spiffeRoles.find(call.state, role)?.workloadIdPatterns.map(toId) ?? [],
+    });
   },
 };

@@ -10,8 +10,9 @@ import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { listIdentityPolicies, readIdentity } from '../../request/authenticate.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { findScope, isWithin, type Scope } from '../../request/scope.ts';
-import { searchObtainable } from '../inventory/reports/can-become.ts';
+import { type Actor, searchObtainable } from '../inventory/reports/can-become.ts';
 import { resolveCandidateAccess } from '../inventory/reports/holders.ts';
+import { fitRoleAccess } from '../inventory/reports/role-templates.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { resolveAccess, type Subject, listRolePolicies, readRoles } from '../inventory/reports/subjects.ts';
 import type { ReportContext } from '../inventory/reports/context.ts';
@@ -51,8 +52,23 @@ export async function findReach(
     listAcls: async (scope) =>
       administered.some((id) => isWithin(scope, id))
         ? [unlimited]
-        : new Set(await mapYielding(actors, (actor) => resolveCandidateAccess(context, actor, scope)?.acl)),
+        : new Set((await mapYielding(actors, (actor) => listActorAcls(context, actor, scope))).flat()),
   };
+}
+
+/** The templated rules of a role or group count for each entity that it may have. */
+function listActorAcls(context: ReportContext, actor: Actor, scope: Scope): readonly PathAcl[] {
+  const access = resolveCandidateAccess(context, actor, scope);
+  if (access === undefined) return [];
+  if (actor.subject.entityId !== '' || (actor.role ?? actor.group) === undefined) return [access.acl];
+  const fit = (path: string): PathAcl | undefined => fitRoleAccess(context, access, actor.role, path)?.acl;
+  return [
+    access.acl,
+    {
+      grantsBelow: (path) => fit(`${path}*`) !== undefined,
+      capabilities: (path) => fit(path)?.capabilities(path) ?? [],
+    },
+  ];
 }
 
 /** Lists the policies of a contained token, and those of a contained entity's users and roles. */

@@ -138,7 +138,9 @@ function findTemplatedRequest(
   { access, role, entityId }: Sender,
   edge: RequestEdge,
 ): AllowedRequest | undefined {
-  const fitted = role && entityId === '' ? fitRoleAccess(context, access, role, edge.from.name) : undefined;
+  const isGroup = access.grants[0]?.groups !== undefined;
+  const fitted =
+    (role || isGroup) && entityId === '' ? fitRoleAccess(context, access, role, edge.from.name) : undefined;
   const allowed = fitted && findAllowedRequest(context, fitted, edge);
   return allowed && { ...allowed, conditions: [...allowed.conditions, 'its identity matches the template'] };
 }

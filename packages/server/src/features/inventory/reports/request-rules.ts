@@ -212,13 +212,13 @@ async function indexTemplates(
     );
     const role = holder.node?.kind === 'role' ? holder.role : undefined;
     const identity = layer?.identity ? toTemplateIdentity(layer.identity) : role && buildUserIdentity(role);
-    if (layer === undefined || identity === undefined) continue;
+    if (layer === undefined || (identity ?? holder.group) === undefined) continue;
     const policy = readPolicy(
       context.runtime.state(layer.scope.mounts.policy),
       key.slice(getPolicyKey(layer.scope, '').length),
     );
     const expand = (template: TemplateRule): readonly Pick<Rule, 'pattern'>[] =>
-      role === undefined || role.kind === 'user'
+      identity !== undefined && (role === undefined || role.kind === 'user')
         ? expandTemplateRule(template, identity)
         : [{ pattern: getTemplateBound(template) }];
     for (const { pattern } of policy?.templates.flatMap(expand) ?? []) {
