@@ -139,6 +139,20 @@ test('a colleague whose user a departed person created can resolve her containme
   expect((await root.readStatus(principal)).is_resolved).toBe(true);
 });
 
+test("lists a thief's user who logs in after the scan, at a mount that is then disabled", async () => {
+  const [principal, items] = ['disabler', 'auth/brief/users/late'];
+  await root.ask('sys/auth/brief', { type: 'userpass' });
+  await (await root.enroll(principal)).ask(items, { password: 'pw', token_policies: 'all' });
+  await root.contain(principal);
+  const backdoor = await root.obtain('auth/brief/login/late', { password: 'pw' });
+  const entityId = await backdoor.lookUp('entity_id');
+  await backdoor.ask('secret/data/a');
+  await root.ask('sys/auth/brief', 'DELETE');
+  await root.ask('sys/containment/dismiss', { principal, items });
+  expect(listPaths((await root.readStatus(principal)).review)).toEqual([`identity/entity/id/${entityId}`]);
+  expect(listPaths((await root.contain(entityId)).replace)).toEqual(['secret/data/a']);
+});
+
 test('setting the same password again does not replace it', async () => {
   await root.hire('same');
   await root.contain('same');

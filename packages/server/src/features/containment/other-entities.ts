@@ -15,7 +15,7 @@ import { findScope, getCallScope, isWithin, type Scope } from '../../request/sco
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
-import { iterateDetachedLogins, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
+import { iterateCallers, iterateDetachedLogins, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
 import {
   createItem,
   explainOtherAliases,
@@ -81,13 +81,13 @@ export async function findRedefinedLogins(
   const isContained = ({ namespace, entityId }: Pick<UseCaller, 'namespace' | 'entityId'>): boolean =>
     containment.principals.includes(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
   for (const [id, some] of Map.groupBy(changes, ({ mount }) => mount)) {
-    const [mount, scope] = [findItemMount(runtime, id), findScope(runtime, NamespaceId(some[0]?.namespace ?? ''))];
-    if (mount === undefined || scope === undefined) continue;
+    const scope = findScope(runtime, NamespaceId(some[0]?.namespace ?? ''));
+    if (scope === undefined) continue;
     const byRole = Map.groupBy(some, ({ path }) => path.toLowerCase().split('/')[path.startsWith('import/') ? 2 : 1]);
-    for await (const use of iterateUsesOfPath(runtime, scope, `${mount.path}login`)) {
-      const { caller, capability, lastMs } = use;
-      if (capability !== 'login' || [caller, ...caller.linkedEntities].some(isContained)) continue;
-      if (caller.entityId === '' || lastMs + useResolutionMs + runtime.time.offsetMs <= containment.createdMs) continue;
+    for await (const use of iterateMountLogins(runtime, scope, id)) {
+      const { caller, lastMs } = use;
+      if (caller.entityId === '' || [caller, ...caller.linkedEntities].some(isContained)) continue;
+      if (lastMs > 0 && lastMs + useResolutionMs + runtime.time.offsetMs <= containment.createdMs) continue;
       const { createdMs = 0 } = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId) ?? {};
       // A role's new clients do not count after its review.
       const written = byRole.get(caller.role.toLowerCase()) ?? [];
@@ -100,6 +100,20 @@ export async function findRedefinedLogins(
     }
   }
   return [...found.values()];
+}
+
+type Login = Pick<Use, 'scope' | 'caller' | 'lastMs'>;
+
+/** The sweeper deletes the logins of a disabled mount, but keeps the callers that have other uses. Their `lastMs` is 0. */
+async function* iterateMountLogins(runtime: StateReader, scope: Scope, id: string): AsyncGenerator<Login> {
+  const mount = findItemMount(runtime, id);
+  if (mount === undefined) {
+    for await (const caller of iterateCallers(runtime, scope.id))
+      if (caller.loginMount === id) yield { scope, caller, lastMs: 0 };
+    return;
+  }
+  for await (const use of iterateUsesOfPath(runtime, scope, `${mount.path}login`))
+    if (use.capability === 'login') yield use;
 }
 
 function isLoginChange(runtime: StateReader, containment: Containment, item: ContainmentItem): boolean {
@@ -194,7 +208,7 @@ function getLoginEntityId({ role, entityId, linkedEntities, namespace }: UseCall
 
 export function createEntityItem(
   runtime: StateReader,
-  { scope, caller, lastMs }: Use,
+  { scope, caller, lastMs }: Login,
   { blockedMs, sparedUntilMs }: Containment,
 ): ContainmentItem {
   const name = getLoginEntityId(caller);
