@@ -211,6 +211,19 @@ describe('an import', () => {
     expect([listKinds(status), status.evidence.problems]).toEqual([['imported-certificate'], []]);
   });
 
+  test('is not accepted by the dismissal of an earlier one', async () => {
+    const principal = 'accepted';
+    await enable('old', 'pki');
+    await root.enroll(principal);
+    await root.contain(principal);
+    for (let count = 0; count < 2; count++) {
+      await importCertificate();
+      expect((await root.readStatus(principal)).is_resolved).toBe(false);
+      await root.ask('sys/containment/dismiss', { principal, items: 'evidence' });
+      expect((await root.readStatus(principal)).is_resolved).toBe(true);
+    }
+  });
+
   test('is listed for a user of the mount who has lost its policy', async () => {
     await enable('old', 'pki');
     await importCertificate();

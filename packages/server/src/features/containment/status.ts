@@ -1,5 +1,12 @@
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import { parseContainmentKey, readContainmentState, readScan } from '@lockstep/auth/token/containment/records';
+import {
+  itemsPrefix,
+  parseContainmentKey,
+  readContainmentState,
+  readItem,
+  readScan,
+  scanPrefix,
+} from '@lockstep/auth/token/containment/records';
 import type { Containment, ContainmentItem, ContainmentScan } from '@lockstep/auth/token/facts.generated';
 import type * as json from '@lockstep/contract/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
@@ -117,7 +124,7 @@ export async function readStatus(
   const scan = await checkScan(runtime, containment, stored);
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
-  const accepted = findAcceptance(items, problems);
+  const accepted = await findAcceptance(runtime, containment, problems);
   const dismissed = items.filter(({ id, dismissedMs }) => dismissedMs > 0 && id !== evidenceItemId);
   const credentials = decodeScannedCredentials(hasScan ? scan : { credentialsJson: '' });
   const hasEvidence = problems.length === 0 || accepted !== undefined;
@@ -207,12 +214,21 @@ async function hasRemainder(
   if (compareAuthority(runtime, call, containment) > 0) return true;
   const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
   const items = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
-  if (!isFinished || (problems.length > 0 && findAcceptance(items, problems) === undefined)) return true;
+  if (!isFinished || (problems.length > 0 && (await findAcceptance(runtime, containment, problems)) === undefined))
+    return true;
   return (await filterOpenItems(runtime, call, items, { followsEntities: false })).length > 0;
 }
 
-function findAcceptance(items: readonly ContainmentItem[], problems: readonly string[]): ContainmentItem | undefined {
-  return items.find(({ id, revision }) => id === evidenceItemId && revision === problems.join('\n'));
+/** Returns the dismissal of `problems`, unless a scan or an import has followed it. Their problems can have the same text. */
+async function findAcceptance(
+  runtime: StateReader,
+  containment: Containment,
+  problems: readonly string[],
+): Promise<ContainmentItem | undefined> {
+  const [state, { key }] = [getStore(runtime), containment];
+  const [item, index] = [readItem(state, key, evidenceItemId), state.version(itemsPrefix(key) + evidenceItemId)];
+  if (item?.revision !== problems.join('\n') || index < state.version(scanPrefix + key)) return undefined;
+  return (await hasLaterImport(runtime, containment, index)) ? undefined : item;
 }
 
 /** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */

@@ -59,15 +59,15 @@ export async function* findUnrevoked(
   }
 }
 
-/** Reports whether leases or certificates were imported that the containment's scans may not have seen. */
-export async function hasLaterImport(runtime: StateReader, containment: Containment): Promise<boolean> {
+/** Reports whether leases or certificates were imported that the containment's scans may not have seen, after the log index `afterIndex`. */
+export async function hasLaterImport(runtime: StateReader, containment: Containment, afterIndex = 0): Promise<boolean> {
   const { kind, key, release, isArchived } = containment;
   const top = kind === 'token' || isArchived ? undefined : findContainmentScope(runtime, containment);
   // A scan follows each write of the record, except its release.
   const scannedIndex = getStore(runtime).version((release === undefined ? containmentPrefix : scanPrefix) + key);
   for await (const scope of top === undefined ? [] : scanScopes(runtime, top))
     for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts)
-      if (getScanState(runtime, MountId(id)).version(lastImportKey) > scannedIndex) return true;
+      if (getScanState(runtime, MountId(id)).version(lastImportKey) > Math.max(scannedIndex, afterIndex)) return true;
   return false;
 }
 
