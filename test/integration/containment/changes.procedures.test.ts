@@ -153,6 +153,24 @@ test("lists a thief's user who logs in after the scan, at a mount that is then d
   expect(listPaths((await root.contain(entityId)).replace)).toEqual(['secret/data/a']);
 });
 
+test("stays open until the containment of a listed entity's own late user is resolved", async () => {
+  const dismissOwnItems = async (principal: string): Promise<void> => {
+    const { review, replace } = await root.readStatus(principal);
+    const items = [...review.items, ...replace.items].filter(({ kind }) => kind !== 'entity').map(({ id }) => id);
+    await root.ask('sys/containment/dismiss', { principal, items });
+  };
+  const middle = await (await root.enroll('outer')).hire('middle');
+  await middle.ask('auth/userpass/users/inner', { password: 'pw', token_policies: 'all' });
+  for (const name of ['outer', 'middle']) await root.contain(name);
+  const inner = await (await root.obtain('auth/userpass/login/inner', { password: 'pw' })).lookUp('entity_id');
+  for (const name of ['outer', 'middle']) await dismissOwnItems(name);
+  expect.soft((await root.readStatus('outer')).is_resolved).toBe(false);
+  await root.contain(inner);
+  expect.soft((await root.readStatus('outer')).is_resolved).toBe(false);
+  await dismissOwnItems(inner);
+  expect((await root.readStatus('outer')).is_resolved).toBe(true);
+});
+
 test('setting the same password again does not replace it', async () => {
   await root.hire('same');
   await root.contain('same');

@@ -24,7 +24,7 @@ import { findItems } from './item-finder.ts';
 import { listLoginItems } from './items.ts';
 import { findCallerScope, findOperatorLevel } from './authority.ts';
 import { requireRoomForBlocks } from './room.ts';
-import { filterOpenItems, formatContainment, formatLists, listNotes } from './status.ts';
+import { filterUnresolvedItems, formatContainment, formatLists, listNotes } from './status.ts';
 import { getStore } from './store.ts';
 import { listSuspendedServices } from './services.ts';
 import { UnlinkedCredentials } from './unlinked-credentials.ts';
@@ -82,7 +82,7 @@ export async function previewContainment(
   // A dry run stores no block, so `isItemOpen` would report the item of a service as closed.
   const open = new Set([
     ...items.filter((item) => item.kind === 'service'),
-    ...(await filterOpenItems(runtime, call, items)),
+    ...(await filterUnresolvedItems(runtime, call, items, { ...options, containment })),
   ]);
   return {
     principal: { kind, name, entity_id, entity_name },

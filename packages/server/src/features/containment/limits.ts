@@ -57,3 +57,5 @@ export const pageSizeMax = 1_000;
 export const reasonLengthMax = 256;
 /** Maximum other entities of one credential that a search lists. One item stands for the rest. */
 export const otherEntitiesMax = 100;
+/** Maximum containments of other entities that one request examines. Any further one counts as unresolved. */
+export const followedContainmentsMax = 200;

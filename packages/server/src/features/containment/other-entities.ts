@@ -11,7 +11,7 @@ import type { Gap, UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, getCallScope, isWithin, type Scope } from '../../request/scope.ts';
+import { findScope, isWithin, type Scope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
@@ -25,7 +25,7 @@ import {
   sparingRevision,
 } from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
-import { getStore, isSpared } from './store.ts';
+import { findContainmentScope, getStore, isSpared } from './store.ts';
 
 /**
  * Searches the recorded logins of the operator's namespace and its descendants.
@@ -138,7 +138,7 @@ export async function findLateItems(
   if (stored.some((item) => isLoginChange(runtime, containment, item))) await runtime.withoutTracking(flushMembers);
   const items = [
     ...(await findRedefinedLogins(runtime, containment, stored)),
-    ...(await findLateExternalLogins(runtime, call, containment, search)),
+    ...(await findLateExternalLogins(runtime, containment, search)),
   ];
   const late = new Map(items.map((item) => [item.id, item]));
   for (const { id } of stored) late.delete(id);
@@ -148,12 +148,11 @@ export async function findLateItems(
 /** An external credential works until its own system has revoked it. */
 async function findLateExternalLogins(
   runtime: Runtime,
-  call: Call,
   containment: Containment,
   { stored, flushMembers }: LateSearch,
 ): Promise<readonly ContainmentItem[]> {
-  if (containment.release !== undefined) return [];
-  const scope = getCallScope(call);
+  const scope = findContainmentScope(runtime, containment);
+  if (scope === undefined || containment.release !== undefined) return [];
   const logins = stored.filter(
     ({ kind, mount }) => kind === 'login' && findItemMount(runtime, mount)?.engine.inventory?.findSubject !== undefined,
   );

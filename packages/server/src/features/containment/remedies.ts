@@ -18,7 +18,14 @@ import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen, sparingRevision } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
-import { checkScan, evidenceItemId, filterOpenItems, formatContainment, formatItem } from './status.ts';
+import {
+  checkScan,
+  evidenceItemId,
+  filterOpenItems,
+  filterUnresolvedItems,
+  formatContainment,
+  formatItem,
+} from './status.ts';
 import { getStore, listItems } from './store.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
 import { findLateItems } from './other-entities.ts';
@@ -44,7 +51,7 @@ export async function dismissItems(
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   requireUnlistedCaller(call, containment, stored);
-  const open = new Set(await filterOpenItems(runtime, call, stored));
+  const open = new Set(await filterUnresolvedItems(runtime, call, stored, { containment, flushMembers }));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
     const short =

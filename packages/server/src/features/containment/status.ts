@@ -21,7 +21,7 @@ import { createHoldings } from '../inventory/holdings.ts';
 import { compareAuthority, filterVisibleItems } from './authority.ts';
 import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins, findEntityContainment } from './items.ts';
-import { gapsListedMax } from './limits.ts';
+import { followedContainmentsMax, gapsListedMax } from './limits.ts';
 import { readCarriedItemCount } from './carried-items.ts';
 import { countItems, getStore, listItems } from './store.ts';
 import { listSuspendedServices } from './services.ts';
@@ -118,7 +118,10 @@ export async function readStatus(
   const open = new Set(await filterOpenItems(runtime, call, items));
   const isLast = stored.isFinished && open.size === 0;
   const late = isLast ? await findLateItems(runtime, call, containment, { stored: items, flushMembers }) : [];
-  const lists = await formatLists(runtime, call, [...open, ...(await filterOpenItems(runtime, call, late))], page);
+  const entities = [...items, ...late].filter(({ kind }) => kind === 'entity');
+  for (const item of await filterUnresolvedItems(runtime, call, entities, { containment, flushMembers }))
+    open.add(item);
+  const lists = await formatLists(runtime, call, [...open], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const suspended = await listSuspendedServices(runtime, call, containment, items);
   const scan = await checkScan(runtime, containment, stored);
@@ -187,36 +190,73 @@ export function decodeScannedCredentials({
   return credentialsJson === '' ? { ending: none, spared: none, revoked: none.counts } : JSON.parse(credentialsJson);
 }
 
+/** Counts the item of an entity as closed once the entity is contained. */
 export async function filterOpenItems(
   runtime: EngineRunner & StatusReader,
   call: Call,
   items: readonly ContainmentItem[],
-  { followsEntities = true }: { readonly followsEntities?: boolean } = {},
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
   const open = await mapYielding(items, async (item) => {
-    const isFollowed = followsEntities && item.kind === 'entity' && item.dismissedMs === 0;
-    const other = isFollowed ? findEntityContainment(runtime, item) : undefined;
-    if (other !== undefined) return (await hasRemainder(runtime, call, other)) ? [item] : [];
     if (!isItemOpen(runtime, item, stableMs)) return [];
     return item.kind === 'revoked-certificate' && (await isPublished(runtime, call, item)) ? [] : [item];
   });
   return open.flat();
 }
 
-/** Reports whether another containment is open. Its own entities need only be contained, because two containments can list each other. */
-async function hasRemainder(
-  runtime: EngineRunner & StatusReader,
+interface ItemSource {
+  readonly containment: Containment;
+  readonly flushMembers: FlushMembers;
+}
+
+/** Returns a containment's open items, and those of the entities that lead to an unresolved containment. */
+export async function filterUnresolvedItems(
+  runtime: Runtime,
   call: Call,
-  containment: Containment,
-): Promise<boolean> {
+  items: readonly ContainmentItem[],
+  source: ItemSource,
+): Promise<readonly ContainmentItem[]> {
+  let flush: ReturnType<FlushMembers> | undefined;
+  const flushMembers: FlushMembers = () => (flush ??= source.flushMembers());
+  // Containments can list each other, and the same entities. The first one's own items decide on those.
+  const listed = new Set(items.filter(({ kind, name }) => kind === 'entity' && name !== '').map(({ id }) => id));
+  const known = new Map<string, readonly Containment[] | undefined>([[source.containment.key, []]]);
+  const leadsToOpenItem = async (item: ContainmentItem): Promise<boolean> => {
+    const reached = new Map(listEntityContainments(runtime, [item]).map((one) => [one.key, one]));
+    for (const [key, containment] of reached) {
+      if (!known.has(key) && known.size <= followedContainmentsMax)
+        known.set(key, await findDependencies(runtime, call, { containment, flushMembers }, listed));
+      const next = known.get(key);
+      if (next === undefined) return true;
+      for (const one of next) reached.set(one.key, one);
+    }
+    return false;
+  };
+  const waiting = await mapYielding(items, async (item) => ((await leadsToOpenItem(item)) ? [item] : []));
+  return [...(await filterOpenItems(runtime, call, items)), ...waiting.flat()];
+}
+
+/** Returns the containments of a containment's entities, or undefined if it is open regardless of them. */
+async function findDependencies(
+  runtime: Runtime,
+  call: Call,
+  { containment, flushMembers }: ItemSource,
+  ignoredIds: ReadonlySet<string>,
+): Promise<readonly Containment[] | undefined> {
   // The thief may control the tenant that can release this containment and dismiss its items.
-  if (compareAuthority(runtime, call, containment) > 0) return true;
+  if (compareAuthority(runtime, call, containment) > 0) return undefined;
   const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
-  const items = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
-  if (!isFinished || (problems.length > 0 && (await findAcceptance(runtime, containment, problems)) === undefined))
-    return true;
-  return (await filterOpenItems(runtime, call, items, { followsEntities: false })).length > 0;
+  if (!isFinished || (problems.length > 0 && !(await findAcceptance(runtime, containment, problems)))) return undefined;
+  const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
+  const late = await findLateItems(runtime, call, containment, { stored, flushMembers });
+  const items = [...stored, ...late].filter(({ id }) => !ignoredIds.has(id));
+  return (await filterOpenItems(runtime, call, items)).length > 0 ? undefined : listEntityContainments(runtime, items);
+}
+
+function listEntityContainments(runtime: StateReader, items: readonly ContainmentItem[]): readonly Containment[] {
+  return items
+    .filter(({ kind, dismissedMs }) => kind === 'entity' && dismissedMs === 0)
+    .flatMap((item) => findEntityContainment(runtime, item) ?? []);
 }
 
 /** Returns the dismissal of `problems`, unless a scan or an import has followed it. Their problems can have the same text. */
