@@ -171,6 +171,29 @@ test("stays open until the containment of a listed entity's own late user is res
   expect((await root.readStatus('outer')).is_resolved).toBe(true);
 });
 
+test.for(['policy', 'unknown', 'ordinary'])('limits who may dismiss and release: %s change', async (kind) => {
+  const principal = `${kind}-thief`;
+  const [thief, starter] = [await root.enroll(principal), await root.hire(`${kind}-starter`)];
+  if (kind === 'policy') await thief.ask('sys/policy/backdoor', { policy: 'path "*" { capabilities = ["sudo"] }' });
+  await root.ask('sys/mounts/brief', { type: 'kv' });
+  await thief.ask(kind === 'unknown' ? 'brief/a' : 'secret/data/written', { data: { kind } });
+  await root.ask('sys/containment/contain', { principal, dry_run: true });
+  await root.ask('sys/mounts/brief', 'DELETE');
+  await starter.contain(principal);
+  // Neither an alias of the starter's entity nor a repetition gives the starter's authority.
+  const mount_accessor = await root.ask('sys/auth', undefined, 'data.approle/.accessor');
+  const canonical_id = await starter.lookUp('entity_id');
+  await root.ask('identity/entity-alias', { name: `${kind}-other-id`, mount_accessor, canonical_id });
+  const other = await root.enroll(`${kind}-other`);
+  const items = ['evidence', ...listPaths((await other.contain(principal)).review)];
+  const expected = kind === 'ordinary' ? 200 : 403;
+  expect((await other.send('sys/containment/dismiss', { principal, items })).status).toBe(expected);
+  expect((await other.send('sys/containment/release', { principal })).status).toBe(expected);
+  const again = await root.obtain(`auth/userpass/login/${kind}-starter`, { password: 'pw' });
+  await again.ask('sys/containment/dismiss', { principal, items });
+  await root.ask('sys/containment/release', { principal });
+});
+
 test('setting the same password again does not replace it', async () => {
   await root.hire('same');
   await root.contain('same');

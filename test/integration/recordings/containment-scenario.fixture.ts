@@ -17,6 +17,7 @@ const containment = {
   kind: 'entity',
   tenant: 'root',
   operatorLevel: 1,
+  operatorPrincipal: ':l:operator',
   blockedMs: 2,
   sparedUntilMs: 1,
 };

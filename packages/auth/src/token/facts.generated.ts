@@ -247,6 +247,8 @@ export interface Containment {
   readonly operatorLevel: number;
   /** Whether the blocks no longer count toward the limits. */
   readonly isArchived: boolean;
+  /** The `Link.principal` of the login name, or else of the token, that started the containment. */
+  readonly operatorPrincipal: string;
 }
 export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   key: wire.text(1),
@@ -269,6 +271,7 @@ export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   foundAs: wire.text(18),
   operatorLevel: wire.uint(19),
   isArchived: wire.bool(20),
+  operatorPrincipal: wire.text(21),
 });
 
 /** The result of the latest scan. Used both in the log and in the state. */

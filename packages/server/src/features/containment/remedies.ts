@@ -14,7 +14,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
-import { requireAuthority } from './authority.ts';
+import { requireAuthority, requireTrustedOperator } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { findItemMount, isItemOpen, sparingRevision } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
@@ -51,6 +51,7 @@ export async function dismissItems(
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   requireUnlistedCaller(call, containment, stored);
+  requireTrustedOperator(runtime, call, containment, { items: stored, problems });
   const open = new Set(await filterUnresolvedItems(runtime, call, stored, { containment, flushMembers }));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
@@ -138,7 +139,8 @@ export async function release(
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
-  if (!(await checkScan(runtime, containment, readScan(call.state, key))).isFinished)
+  const { isFinished, problems } = await checkScan(runtime, containment, readScan(call.state, key));
+  if (!isFinished)
     throw new LockstepError(
       'failed-precondition',
       'credentials of this principal are still being revoked; read the status',
@@ -155,6 +157,7 @@ export async function release(
   const stored = await listItems(runtime, containment);
   const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
   requireUnlistedCaller(call, containment, [...stored, ...items]);
+  requireTrustedOperator(runtime, call, containment, { items: [...stored, ...items], problems });
   const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
