@@ -27,9 +27,6 @@ beforeAll(async () => {
   site = await startSite(resources, { isInProcess: true });
   root = new Client({ node: site.node });
   createLdapUser(site, 'kim ross', 'uid: kross', 'mail: kim@example.com');
-  const Statement = [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: `${homeAccount}:user/lockstep` } }];
-  const role = { RoleName: 'build', AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }) };
-  await new IAMClient(buildAwsSettings(site)).send(new CreateRoleCommand(role));
 });
 afterAll(() => resources.disposeAsync());
 
@@ -37,7 +34,7 @@ afterAll(() => resources.disposeAsync());
 async function mount(type: string, objects: { readonly [path: string]: JsonFields }): Promise<string> {
   const path = `auth/${type}-${++mountCount}/`;
   await root.ask(`sys/${path.slice(0, -1)}`, { type });
-  // The tests share their credentials, so a containment would list the entities of earlier tests.
+  // The tests share their credentials, which an earlier test's mount must no longer accept.
   onTestFinished(async () => void (await root.ask(`sys/${path.slice(0, -1)}`, 'DELETE')));
   await writeAll(site.node, path, objects);
   return path;
@@ -123,20 +120,32 @@ describe('LDAP', () => {
   });
 });
 
-const awsRole = `${homeAccount}:role/build`;
+/** Returns the ARN of a new role. With a shared one, a containment would list the entities of earlier tests. */
+async function createAwsRole(): Promise<string> {
+  const Statement = [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: `${homeAccount}:user/lockstep` } }];
+  const role = {
+    RoleName: `build-${mountCount}`,
+    AssumeRolePolicyDocument: JSON.stringify({ Version: '2012-10-17', Statement }),
+  };
+  await new IAMClient(buildAwsSettings(site)).send(new CreateRoleCommand(role));
+  return `${homeAccount}:role/${role.RoleName}`;
+}
+
+const sameRole = 'the same role';
 test.for<[alias: string, arnOfOtherRole: string, survivors: readonly string[]]>([
   ['role_id', `${homeAccount}:user/people/ann`, []],
-  ['role_id', awsRole, ['role']],
+  ['role_id', sameRole, ['role']],
   ['role_id', `${homeAccount}:role/b*`, ['role']],
-  ['unique_id', awsRole, []],
-  ['canonical_arn', awsRole, []],
-  ['full_arn', awsRole, ['session']],
+  ['unique_id', sameRole, []],
+  ['canonical_arn', sameRole, []],
+  ['full_arn', sameRole, ['session']],
 ])('another AWS session, with the alias %s and a second role for %s', async ([iam_alias, arn, survivors]) => {
+  const awsRole = await createAwsRole();
   const path = await mount('aws', {
     'config/client': site.aws.clientConfig,
     'config/identity': { iam_alias },
     'role/build': { bound_iam_principal_arn: awsRole },
-    'role/other': { bound_iam_principal_arn: arn },
+    'role/other': { bound_iam_principal_arn: arn === sameRole ? awsRole : arn },
   });
   const logInAs =
     (RoleSessionName: string, role: string): PendingLogin =>
