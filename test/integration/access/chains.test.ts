@@ -325,7 +325,7 @@ describe('trust', () => {
     await tenant.write('sys/auth/userpass', { type: 'userpass' });
     await tenant.write('auth/token/roles/ann', { allowed_policies: 'reader' });
     for (const type of ['jwt', 'userpass']) {
-      const alias = `identity.entity.aliases.${await tenant.read('data.accessor', `sys/auth/${type}`)}`;
+      const alias = `identity.entity.aliases.${String(await tenant.read('data.accessor', `sys/auth/${type}`))}`;
       await tenant.write(`sys/policies/acl/${type}`, { policy: rule(`auth/token/create/{{${alias}.name}}`, 'update') });
       await tenant.write(`auth/jwt/role/${type}`, { ...jwtRole, token_policies: type });
     }
@@ -341,7 +341,7 @@ describe('trust', () => {
 
   test("follows a group's templated rule for future members, except to their own passwords", async () => {
     const tenant = await createTenant('userpass');
-    const name = `{{identity.entity.aliases.${await tenant.read('data.accessor', 'sys/auth/userpass')}.name}}`;
+    const name = `{{identity.entity.aliases.${String(await tenant.read('data.accessor', 'sys/auth/userpass'))}.name}}`;
     await tenant.write('auth/token/roles/ann', { allowed_policies: 'reader' });
     await tenant.write('auth/userpass/users/ann', { password: 'long-password', ...reader });
     expect(await follow(tenant, `auth/token/create/${name}`)).toBe('create a token with ann?');
