@@ -1,6 +1,7 @@
 import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
 import type { Runtime } from '@lockstep/server/request/runtime';
 import type { TestNode } from './cluster/test-node.ts';
+import { waitTimeoutMs } from './wait.ts';
 
 /** Runs a node for 73 hours without a gap, so that its stable time includes all earlier jumps. */
 export async function stabilizeTime(node: TestNode, runtime: Runtime): Promise<void> {
@@ -9,4 +10,6 @@ export async function stabilizeTime(node: TestNode, runtime: Runtime): Promise<v
     node.advance(stepMs);
     await runtime.recordFacts({ facts: [toHostFactRecord(runtime, { type: 'timeCheckpointed' })], expects: [] });
   }
+  // Background tasks estimate the time from the last confirmed read, which can precede all of these steps.
+  await runtime.confirmRead(performance.now() + waitTimeoutMs);
 }
