@@ -3,6 +3,7 @@ import { findRetirement, readRetirement } from '@lockstep/auth/token/containment
 import {
   containmentCodec,
   containmentItemCodec,
+  containmentReleasedCodec,
   type PrincipalRetired,
   principalRetiredCodec,
   tokenFacts,
@@ -257,6 +258,34 @@ test("a restore's log entry holds the most containments and retirements together
   ]);
   expect(await restore()).toEqual([expect.stringContaining('no room for 1 old containments')]);
   expect(readContainmentCounter(getStore(runtime), 'blocks/*')).toBe(1_500);
+});
+
+test('a restore is refused if an interruption could lose archived containments that follow its snapshot', async () => {
+  const { root, runtime } = await startSite();
+  const archive = async (ids: string): Promise<void> => {
+    for (const id of ids) {
+      const key = `root/${id}`;
+      const principals = Array.from({ length: 250 }, (_, at) => (id + at).padEnd(2_000, '-'));
+      const blockedMs = await runtime.confirmRead(performance.now() + waitTimeoutMs);
+      const facts = [
+        { ...containmentCodec.initial, type: 'containmentStarted', key, principals, blockedMs, tenant: rootNamespace },
+        { ...containmentReleasedCodec.initial, type: 'containmentReleased', key, logTimeMs: blockedMs + 1 },
+        { type: 'containmentArchived', key, itemIds: [] },
+      ] as const;
+      await runtime.recordFacts({ facts: facts.map((fact) => toFactRecord(runtime, fact)), expects: [] });
+    }
+  };
+  const { bytes: old } = await root.send(snapshotPath);
+  await archive('abc');
+  const { bytes: recent } = await root.send(snapshotPath);
+  await archive('def');
+  const refusal = await root.send(snapshotPath, old);
+  expect([refusal.status, refusal.text]).toEqual([400, expect.stringContaining('1 of the containments')]);
+  expect(runtime.restoredIndex).toBe(0);
+  await root.ask(snapshotPath, recent);
+  const { containments } = decodeCarried(runtime.carriedContainments ?? expect.unreachable());
+  expect(containments.map(({ key }) => key)).toEqual(expect.arrayContaining(['root/d', 'root/e', 'root/f']));
+  expect((await root.send(`${snapshotPath}-force`, old)).text).toContain('no room for 1 old containments');
 });
 
 test('the SVID of a service that a restore has lost does not log in to its successor on other hosts', async () => {

@@ -46,6 +46,8 @@ export interface RestoreContext {
   /** True if the restore seals the cluster. */
   readonly needsShares: boolean;
   readonly isFromOtherCluster: boolean;
+  /** Log time at which the snapshot was saved. */
+  readonly savedMs: number;
   /** Log time since the snapshot was saved. */
   readonly ageMs: number;
   /** Adds a warning to the response. */

@@ -47,7 +47,13 @@ export function carryContainments(runtime: CarryoverRuntime, scanner: Retirement
         ...(await listContainments(runtime)),
         ...retirements.listed.flatMap((one) => one.containment ?? []),
       ];
-      carried = new Set(await selectCarried(containments));
+      carried = new Set(await selectCarried(containments, context.savedMs));
+      const atRisk = containments.filter((one) => !carried.has(one) && one.blockedMs >= context.savedMs);
+      if (atRisk.length > 0 && !context.isForced)
+        throw new LockstepError(
+          'failed-precondition',
+          `${atRisk.length} of the containments that followed the snapshot do not fit in the restore's log entry, and are lost if the leader stops; nothing was restored. Use a newer snapshot, or restore with -force, and then check lockstep contain status against the audit log`,
+        );
       return { containments: await encodeCarried(runtime, [...carried], retirements) };
     });
     const warning = describeUnknownBlocks(context);

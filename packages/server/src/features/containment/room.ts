@@ -80,14 +80,16 @@ function isShortOfRoom(runtime: Runtime, tenant: string): boolean {
   );
 }
 
-/** Selects the containments for a restore's log entry. All that count toward the limits fit, unless a restore has exceeded those. */
-export function selectCarried(all: readonly Containment[]): Promise<readonly Containment[]> {
+/**
+ * Selects the containments for a restore's log entry. All that count toward the limits fit, unless a restore has exceeded
+ * those. Containments from before the snapshot's log time, `savedMs`, are omitted first.
+ */
+export function selectCarried(all: readonly Containment[], savedMs: number): Promise<readonly Containment[]> {
   const byTenant = Map.groupBy(all, ({ tenant }) => tenant);
   const weigh = ({ tenant }: Containment): number =>
     tenant === rootNamespace ? 0 : (byTenant.get(tenant)?.length ?? 0);
-  const ordered = all.toSorted(
-    (a, b) => Number(a.isArchived) - Number(b.isArchived) || weigh(a) - weigh(b) || b.blockedMs - a.blockedMs,
-  );
+  const rank = ({ isArchived, blockedMs }: Containment): number => 2 * Number(isArchived) + Number(blockedMs < savedMs);
+  const ordered = all.toSorted((a, b) => rank(a) - rank(b) || weigh(a) - weigh(b) || b.blockedMs - a.blockedMs);
   let room = carriedContainmentBytesMax;
   return filterYielding(ordered, (one) => {
     // Each also has a tag, a length and a count of items.

@@ -113,11 +113,13 @@ export class SnapshotRestorer {
     });
     const { nowMs, offsetMs } = await this.#deps.readTime();
     const warnings: string[] = [];
+    const savedMs = saved.logTimeMs + saved.timeOffsetMs;
     const context: RestoreContext = {
       isForced: force,
       needsShares,
       isFromOtherCluster: saved.clusterId !== this.#deps.clusterId,
-      ageMs: nowMs + offsetMs - saved.logTimeMs - saved.timeOffsetMs,
+      savedMs,
+      ageMs: nowMs + offsetMs - savedMs,
       warn: (message) => void warnings.push(message),
     };
     // Each carryover surrounds the later ones and the commit.
