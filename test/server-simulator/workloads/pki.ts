@@ -136,7 +136,8 @@ async function verifyStatus(world: World, ca: X509Certificate, leaf: Leaf): Prom
   const [stored, crl, ocsp] = await Promise.all([
     world.call('read', `pki/cert/${serial_number}`),
     world.read('pki/crl'),
-    world.read(`pki/ocsp/${encodeOcspRequest(ca, serial).toString('base64')}`),
+    // The simulation has no listener to normalize the slashes of standard base64.
+    world.read(`pki/ocsp/${encodeOcspRequest(ca, serial).toString('base64url')}`),
   ]);
   if (!isCurrent()) return;
   if (!isAccepted(stored)) world.fail('lost-write/certificate', serial_number);
