@@ -1,5 +1,4 @@
 // Routes of the userpass auth method.
-import { hash } from 'node:crypto';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -11,6 +10,7 @@ import { type UserpassFact, userpassFacts } from './facts.generated.ts';
 import { importPasswordRoute } from './import-password.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
+import { formatPasswordHistory, isNewPassword } from './password-history.ts';
 import { updateUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 
@@ -35,13 +35,14 @@ export const userpass: Engine = defineEngine<UserpassFact>({
         { ...passwordReset, path: `import/passwords/${name}`, condition: 'the import may replace the password' },
       ],
     },
-    findRevision: (state, name) => hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64'),
+    findRevision: (state, name) => formatPasswordHistory(state, name, users.find(state, name)?.passwordHash),
+    isReplaced: (state, name, history) => {
+      const user = users.find(state, name);
+      return user === undefined || isNewPassword(user.passwordHash, history);
+    },
     explainOtherAliases: () => undefined,
-    findLogin: (state, name) => ({
-      name,
-      path: `users/${name.toLowerCase()}`,
-      needsReplacement: users.find(state, name) !== undefined,
-    }),
+    // A deleted user can be created again with its password.
+    findLogin: (_state, name) => ({ name, path: `users/${name.toLowerCase()}`, needsReplacement: true }),
   },
   vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),

@@ -16,6 +16,7 @@ import {
 import { roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
+import { findSalt } from './password-history.ts';
 
 /** User lookup. Usernames are case-insensitive, as in Vault. */
 export const users: RoleReader<User> = createRoleReader(userCodec);
@@ -54,7 +55,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
   const before = users.find(call.state, fields.username);
   const hasPassword = fields.password !== '' || fields.password_hash !== '';
   if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
-  const passwordHash = hasPassword ? await resolvePasswordHash(call, fields, before) : (before?.passwordHash ?? '');
+  const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
   const isImported = fields.password_hash !== '';
   const stored: User = {
     name: fields.username.toLowerCase(),
@@ -82,8 +83,7 @@ export async function updateUser(
 
 async function resolvePasswordHash(
   call: Call,
-  fields: Pick<UserInput, 'password' | 'password_hash'>,
-  before: User | undefined,
+  fields: Pick<UserInput, 'username' | 'password' | 'password_hash'>,
 ): Promise<string> {
   const { password, password_hash: hash } = fields;
   if (password !== '' && hash !== '')
@@ -95,15 +95,11 @@ async function resolvePasswordHash(
   }
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw fieldError('password', `must be at most ${passwordBytesMax} bytes long`);
-  // An unchanged password keeps its hash, because a containment takes a new hash for a replacement.
-  const argument = before && { password, hash: before.passwordHash };
-  if (argument && (await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument })))
-    return argument.hash;
-  return await hashPasswordInWorker(call, password);
+  return await hashPasswordInWorker(call, fields.username, password);
 }
 
-export async function hashPasswordInWorker(call: Call, password: string): Promise<string> {
-  const argument = { password, salt: call.random(saltBytes) };
+export async function hashPasswordInWorker(call: Call, name: string, password: string): Promise<string> {
+  const argument = { password, salt: findSalt(call.state, name) ?? call.random(saltBytes) };
   return await call.offload<string>({ module: passwordWorkerUrl, exportName: 'hashPassword', argument });
 }
 
