@@ -3,6 +3,7 @@ import { createHmac, X509Certificate } from 'node:crypto';
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
@@ -72,6 +73,15 @@ describe('a changed identity', () => {
     expect((await root.contain(entityId)).is_resolved).toBe(false);
     await root.ask('auth/approle/role/bare/role-id', { role_id: 'bare-2' });
     expect((await root.contain(entityId)).is_resolved).toBe(true);
+  });
+
+  test('lists a role ID that begins to log in alone after the scan', async () => {
+    const principal = 'unbound';
+    await root.enroll(principal);
+    await root.contain(principal);
+    await root.ask('auth/approle/role/unbound', { bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' });
+    expect.soft(listPaths((await root.readStatus(principal)).replace)).toEqual(['auth/approle/role/unbound']);
+    expect((await root.send('sys/containment/release', { principal })).text).toContain('could log in again');
   });
 
   test("does not lead from a host's name to a decoy", async () => {
@@ -171,36 +181,52 @@ test("stays open until the containment of a listed entity's own late user is res
   expect((await root.readStatus('outer')).is_resolved).toBe(true);
 });
 
-test.for(['policy', 'unknown', 'ordinary'])('limits who may dismiss and release: %s change', async (kind) => {
-  const principal = `${kind}-thief`;
-  const [thief, starter] = [await root.enroll(principal), await root.hire(`${kind}-starter`)];
-  if (kind === 'policy') await thief.ask('sys/policy/backdoor', { policy: 'path "*" { capabilities = ["sudo"] }' });
-  await root.ask('sys/mounts/brief', { type: 'kv' });
-  await thief.ask(kind === 'unknown' ? 'brief/a' : 'secret/data/written', { data: { kind } });
-  await root.ask('sys/containment/contain', { principal, dry_run: true });
-  await root.ask('sys/mounts/brief', 'DELETE');
-  await starter.contain(principal);
-  // Neither an alias of the starter's entity nor a repetition gives the starter's authority.
-  const mount_accessor = await root.ask('sys/auth', undefined, 'data.approle/.accessor');
-  const canonical_id = await starter.lookUp('entity_id');
-  await root.ask('identity/entity-alias', { name: `${kind}-other-id`, mount_accessor, canonical_id });
-  const other = await root.enroll(`${kind}-other`);
-  const items = ['evidence', ...listPaths((await other.contain(principal)).review)];
-  const expected = kind === 'ordinary' ? 200 : 403;
-  expect((await other.send('sys/containment/dismiss', { principal, items })).status).toBe(expected);
-  expect((await other.send('sys/containment/release', { principal })).status).toBe(expected);
-  const again = await root.obtain(`auth/userpass/login/${kind}-starter`, { password: 'pw' });
-  await again.ask('sys/containment/dismiss', { principal, items });
-  await root.ask('sys/containment/release', { principal });
-});
+describe('a stolen password', () => {
+  const set = (name: string, fields: JsonFields) => root.ask(`auth/userpass/users/${name}`, fields);
+  const isResolved = async (name: string): Promise<boolean> => (await root.readStatus(name)).is_resolved;
 
-test('setting the same password again does not replace it', async () => {
-  await root.hire('same');
-  await root.contain('same');
-  for (const password of ['pw', 'new']) {
-    await root.ask('auth/userpass/users/same', { password });
-    expect((await root.readStatus('same')).is_resolved).toBe(password === 'new');
-  }
+  test('is not replaced by itself, even after another one', async () => {
+    await root.hire('same');
+    await root.contain('same');
+    for (const password of ['pw', 'new', 'pw']) {
+      await set('same', { password });
+      expect(await isResolved('same')).toBe(password === 'new');
+    }
+    expect((await root.send('sys/containment/release', { principal: 'same' })).text).toContain('could log in again');
+  });
+
+  test.for(['before', 'after'])("is not replaced by its user's deletion %s the containment", async (when) => {
+    const name = `recreated-${when}`;
+    await root.hire(name);
+    if (when === 'after') await root.contain(name);
+    await root.ask(`auth/userpass/users/${name}`, 'DELETE');
+    expect((await root.contain(name)).is_resolved).toBe(true);
+    for (const password of ['pw', 'new']) {
+      await set(name, { password });
+      expect(await isResolved(name)).toBe(password === 'new');
+    }
+  });
+
+  test('is not a replacement if it was changed before the containment', async () => {
+    await root.hire('reverted');
+    await set('reverted', { password: 'interim' });
+    await root.contain('reverted');
+    await set('reverted', { password: 'pw' });
+    expect(await isResolved('reverted')).toBe(false);
+  });
+
+  test('is not replaced by an imported hash, which cannot be compared', async () => {
+    await root.hire('hashed');
+    await root.contain('hashed');
+    await set('hashed', { password_hash: `$2a$04$${'a'.repeat(53)}` });
+    expect(await isResolved('hashed')).toBe(false);
+  });
+
+  test('is listed if its login name has no entity', async () => {
+    await root.ask(`identity/entity/id/${await (await root.hire('orphan')).lookUp('entity_id')}`, 'DELETE');
+    const principal = (await root.contain('login:userpass/orphan')).containment.id;
+    expect((await root.send('sys/containment/release', { principal })).text).toContain('could log in again');
+  });
 });
 
 test("lists the reads of a token's successors whose certificates have no name", async () => {

@@ -24,6 +24,10 @@ async function sweepUses(): Promise<void> {
   const sweeper = new UseSweeper(node.runtime);
   for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
 }
+async function deleteNamespace(name: string, parent = root): Promise<void> {
+  await parent.ask(`sys/namespaces/${name}`, 'DELETE');
+  await waitUntil(async () => (await parent.send(`sys/namespaces/${name}`)).status === 404, 'the deletion');
+}
 beforeAll(async () => {
   await setUpFleet(root);
   for (const name of ['a', 'b', 'c']) await root.ask(`secret/data/${name}`, { data: { name } });
@@ -108,10 +112,22 @@ test('a login to a deleted namespace makes the evidence incomplete, also after a
   const child = await gone.obtain('auth/spiffe/login', { jwt: await (await root.enroll('minter')).mintJwt('app') });
   await child.lookUp('id');
   await root.ask('sys/containment/contain', { principal: 'minter', dry_run: true });
-  await root.ask('sys/namespaces/gone', 'DELETE');
-  await waitUntil(async () => (await root.send('sys/namespaces/gone')).status === 404, 'the deletion');
+  await deleteNamespace('gone');
   await sweepUses();
   expect((await root.contain('minter')).evidence.problems).toEqual([expect.stringContaining('deleted since')]);
+});
+
+test("a namespace's deletion does not hide the late login of a user that the thief created there", async () => {
+  const [principal, child] = ['planter', root.with({ namespace: 'planted/' })];
+  await root.ask('sys/namespaces/planted', {});
+  await child.ask('sys/auth/userpass', { type: 'userpass' });
+  await (await root.enroll(principal)).ask('planted/auth/userpass/users/late', { password: 'pw' });
+  await root.contain(principal);
+  await child.obtain('auth/userpass/login/late', { password: 'pw' });
+  await deleteNamespace('planted');
+  const items = (await root.readStatus(principal)).review.items.map(({ id }) => id);
+  await root.ask('sys/containment/dismiss', { principal, items });
+  expect(listOpen(await root.readStatus(principal))).toEqual([expect.stringMatching(/^\(deleted .*id\/\*$/)]);
 });
 
 describe('an unwrap without a client token', () => {
@@ -262,6 +278,28 @@ describe('a second entity of one credential', () => {
     await home.operator.ask('sys/containment/dismiss', { principal, items: `/identity/entity/id/${entityId}` });
     expect((await home.operator.readStatus(principal)).is_resolved).toBe(true);
     expect(await home.admin.readStatus(principal)).toEqual(seen);
+  });
+
+  test('in a deleted namespace is listed, also after a sweep, but not for another tenant', async () => {
+    const createTenant = async (name: string): Promise<Client> => {
+      const { token } = await new Session(node, node.rootToken).createTenant(name);
+      const admin = root.with({ namespace: `${name}/`, token });
+      await enable('first', admin);
+      await logIn('first', 'sub', 'hider', admin);
+      return admin;
+    };
+    const [parent, stranger] = [await createTenant('parent'), await createTenant('stranger')];
+    await parent.ask('sys/namespaces/child', {});
+    const child = parent.with({ namespace: 'parent/child/' });
+    await enable('first', child);
+    const entityId = await (await logIn('first', 'sub', 'hider', child)).lookUp('entity_id');
+    await deleteNamespace('child', parent);
+    const expected = [expect.stringMatching(`^\\(deleted .*/id/${entityId}$`)];
+    const preview = parent.ask('sys/containment/contain', { principal: 'first/hider', dry_run: true }, 'data.review');
+    expect.soft(await preview).toMatchObject({ items: [{ path: expected[0] }] });
+    await sweepUses();
+    expect(listPaths((await parent.contain('first/hider')).review)).toEqual(expected);
+    expect(listPaths((await stranger.contain('first/hider')).review)).toEqual([]);
   });
 
   test.for(['own', 'other'])('is listed although the %s mount was disabled and swept', async (which) => {

@@ -78,6 +78,11 @@ test('lists for review what a source Vault issued, also if the mount has a local
     is_resolved: false,
     review: { items: [{ path: 'copied/creds/app' }] },
   });
+  // The source Vault's tokens have no links.
+  const listProblems = async (principal: string) => (await root.readStatus(principal)).evidence.problems;
+  expect.soft(await listProblems('bystander')).toEqual([expect.stringContaining('source Vault')]);
+  await root.ask('sys/forwarding', { address, token: 'hvs.forwarding', honour_tokens: false });
+  expect.soft(await listProblems('forwarded')).toEqual([expect.stringContaining('source Vault')]);
 });
 
 test('lists for review each request that returns the role ID of another login', async () => {

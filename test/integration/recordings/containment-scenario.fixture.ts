@@ -17,7 +17,6 @@ const containment = {
   kind: 'entity',
   tenant: 'root',
   operatorLevel: 1,
-  operatorPrincipal: ':l:operator',
   blockedMs: 2,
   sparedUntilMs: 1,
 };
@@ -25,10 +24,17 @@ const containment = {
 const facts: readonly TokenFact[] = [
   ...['root/kept', 'root/released', 'root/purged'].flatMap((key): readonly TokenFact[] => [
     { ...containment, type: 'containmentStarted', key, name: 'entity:stolen' },
-    { type: 'containmentItemsStored', key, items: [item] },
+    { type: 'containmentItemsStored', key, items: [{ ...item, operatorLevel: 1 }] },
     { ...containmentScanCodec.initial, type: 'containmentScanned', key, scannedMs: 3, isFinished: true },
   ]),
-  { type: 'containmentReleased', key: 'root/released', logTimeMs: 4, releasedMs: 4, releasedBy: 'root' },
+  {
+    type: 'containmentReleased',
+    key: 'root/released',
+    logTimeMs: 4,
+    releasedMs: 4,
+    releasedBy: 'root',
+    operatorLevel: 1,
+  },
   { type: 'containmentArchived', key: 'root/released', itemIds: ['item'] },
   { type: 'containmentPurged', key: 'root/purged', itemIds: ['item'] },
   { type: 'containmentPurged', key: 'root/purged', itemIds: [] },

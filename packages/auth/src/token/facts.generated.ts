@@ -203,12 +203,15 @@ export interface ContainmentReleased {
   /** Cluster time, for display. */
   readonly releasedMs: number;
   readonly releasedBy: string;
+  /** As in `ContainmentItem`. */
+  readonly operatorLevel: number;
 }
 export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = wire.message({
   key: wire.text(1),
   logTimeMs: wire.uint(2),
   releasedMs: wire.uint(3),
   releasedBy: wire.text(4),
+  operatorLevel: wire.uint(5),
 });
 
 /** Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. */
@@ -247,8 +250,6 @@ export interface Containment {
   readonly operatorLevel: number;
   /** Whether the blocks no longer count toward the limits. */
   readonly isArchived: boolean;
-  /** The `Link.principal` of the login name, or else of the token, that started the containment. */
-  readonly operatorPrincipal: string;
 }
 export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   key: wire.text(1),
@@ -271,7 +272,6 @@ export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   foundAs: wire.text(18),
   operatorLevel: wire.uint(19),
   isArchived: wire.bool(20),
-  operatorPrincipal: wire.text(21),
 });
 
 /** The result of the latest scan. Used both in the log and in the state. */
@@ -313,13 +313,15 @@ export interface ContainmentItem {
   readonly lastUsedMs: number;
   /** Time at which the issued credentials have expired, or 0. */
   readonly validUntilMs: number;
-  /** The containment's `blocked_ms` when the item was listed. */
+  /** The containment's `blocked_ms` when the item was listed or dismissed. */
   readonly blockedMs: number;
   readonly dismissedMs: number;
   readonly dismissedBy: string;
   readonly reason: string;
   /** The mount's path when the item was listed. */
   readonly mountPath: string;
+  /** How many levels the namespace of the dismissing operator lies above that of the containment. A root token adds one. */
+  readonly operatorLevel: number;
 }
 export const containmentItemCodec: wire.MessageCodec<ContainmentItem> = wire.message({
   id: wire.text(1),
@@ -337,6 +339,7 @@ export const containmentItemCodec: wire.MessageCodec<ContainmentItem> = wire.mes
   dismissedBy: wire.text(13),
   reason: wire.text(14),
   mountPath: wire.text(15),
+  operatorLevel: wire.uint(16),
 });
 
 export interface ContainmentItemsStored {

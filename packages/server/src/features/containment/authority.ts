@@ -2,10 +2,9 @@ import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.ge
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
-import { parsePrincipal } from '@lockstep/contract/provenance';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getCallScope, isWithin, readScope, type Scope } from '../../request/scope.ts';
-import { findContainmentScope, isSpared } from './store.ts';
+import { findContainmentScope } from './store.ts';
 
 /**
  * Returns the namespace for which the caller acts: that of the call, or an ancestor. It can lie below the token's, because a
@@ -62,39 +61,5 @@ export function requireAuthority(
     throw new LockstepError(
       'denied',
       'this containment was started from an ancestor namespace; ask an operator of that namespace',
-    );
-}
-
-/** Returns the principal of the caller's login name, or else of its token. A thief could add an alias to its entity. */
-export function findOperatorPrincipal({ caller }: Call): string {
-  const links = caller?.provenance ?? [];
-  const login = links.findLast((link) => !link.isHandedOver && parsePrincipal(link.principal, 'login') !== undefined);
-  return (login ?? links.at(-1))?.principal ?? '';
-}
-
-/** Matches the changes that can grant access without a link. The logins of a service have links. */
-const accessChangePattern = /^(?:auth\/|identity\/|sys\/(?!services\/)|\*)/;
-
-/**
- * A principal that has changed access can control any operator of its namespace, and no list of those is complete.
- *
- * @throws {LockstepError} `denied` if the items or problems allow for such a change, and the caller is such an operator.
- */
-export function requireTrustedOperator(
-  runtime: StateReader,
-  call: Call,
-  containment: Containment,
-  { items, problems }: { readonly items: readonly ContainmentItem[]; readonly problems: readonly string[] },
-): void {
-  const { operatorPrincipal, blockedMs } = containment;
-  if (call.caller?.isRoot === true || findOperatorLevel(runtime, call) > 0) return;
-  if (operatorPrincipal !== '' && operatorPrincipal === findOperatorPrincipal(call)) return;
-  const isUnknown = problems.length > 0 || items.some(({ kind, name }) => kind === 'entity' && name === '');
-  const isAccessChange = ({ kind, mountPath, path, lastUsedMs }: ContainmentItem): boolean =>
-    kind === 'change' && accessChangePattern.test(mountPath + path) && !isSpared(runtime, containment, lastUsedMs);
-  if ((isUnknown && !isSpared(runtime, containment, blockedMs)) || items.some(isAccessChange))
-    throw new LockstepError(
-      'denied',
-      'the principal may have changed who has access; use the login or token that started this containment, a root token, or an operator of an ancestor namespace',
     );
 }

@@ -67,9 +67,7 @@ export function explainUnblockedLogin(
   const advice = 'no longer belongs to this entity, and is not blocked. Contain it, and repeat this containment.';
   const isBlocked = (principal: string): boolean =>
     containment.principals.includes(principal) ||
-    readBlocks(getStore(runtime), principal).some(
-      ({ releasedMs }) => releasedMs === 0 || releasedMs > containment.blockedMs,
-    );
+    readBlocks(getStore(runtime), principal).some(({ releasedMs }) => releasedMs === 0);
   if (hasAccessor === undefined)
     return isBlocked(login) ? undefined : `A login name of ${mount.path} (${role}) ${advice}`;
   if (accessor === '') {

@@ -22,7 +22,7 @@ import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findById, findByStoredName } from './find-containment.ts';
 import { findItems } from './item-finder.ts';
 import { listLoginItems } from './items.ts';
-import { findCallerScope, findOperatorLevel, findOperatorPrincipal } from './authority.ts';
+import { findCallerScope, findOperatorLevel } from './authority.ts';
 import { requireRoomForBlocks } from './room.ts';
 import { filterUnresolvedItems, formatContainment, formatLists, listNotes } from './status.ts';
 import { getStore } from './store.ts';
@@ -120,7 +120,6 @@ async function planContainment(runtime: Runtime, call: Call, options: ContainOpt
     const origin = {
       tenant: getTenantId(findCallerScope(runtime, call)),
       operatorLevel,
-      operatorPrincipal: findOperatorPrincipal(call),
       containedBy: describeOperator(call),
       containedMs: call.now,
     };

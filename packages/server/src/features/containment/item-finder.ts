@@ -39,7 +39,7 @@ import { getStore } from './store.ts';
 import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
 import { findExposed, listExposures, listUsedRoutes } from '../../request/inventory/used-routes.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
-import { findUnrevoked } from './unrevoked-finder.ts';
+import { explainSourceVaultTokens, findUnrevoked } from './unrevoked-finder.ts';
 import { readStoredCaller } from '../../apply/inventory/records.ts';
 import { explainUntracedLogins, findOtherEntities, findRedefinedLogins } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
@@ -67,6 +67,9 @@ export interface FoundItems {
 
 export const tooManyItemsProblem =
   'The lists are too long, and omit items. Assume that all that the policies allowed was used.';
+
+export const outsideLoginProblem =
+  "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.";
 
 const rollbackProblem =
   'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate cannot log in, but is on no CRL. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
@@ -164,7 +167,10 @@ class ItemFinder {
     await this.#addOtherEntities();
     for await (const item of scanFormerEntities(runtime, tally, entityIds)) this.#add(item);
     const items = [...this.#items.values()];
-    return { items, problems: [...this.#problems, ...this.#summary.listProblems()] };
+    return {
+      items,
+      problems: [...this.#problems, ...this.#summary.listProblems(), ...explainSourceVaultTokens(runtime, containment)],
+    };
   }
 
   #createServiceItem(scope: Scope, name: string): ContainmentItem {
@@ -280,10 +286,7 @@ class ItemFinder {
     const scope = findScope(this.#search.runtime, NamespaceId(namespace));
     if (scope === undefined) this.#detachedPaths.add('');
     else if (isWithin(scope, this.#search.tally.scope.id)) return true;
-    else
-      this.#problems.add(
-        "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",
-      );
+    else this.#problems.add(outsideLoginProblem);
     return false;
   }
 

@@ -82,14 +82,11 @@ export function isItemOpen(runtime: StateReader, item: ContainmentItem, stableMs
   );
 }
 
-/** The revision of an entity's item if its containment spares handovers. That of the entity may then spare them too. */
-export const sparingRevision = 'since';
-
-/** Returns a containment of an item's entity that was in force at or after the item's block. */
+/** Returns a containment of an item's entity that was in force at or after the item's block, and spares no more. */
 export function findEntityContainment(runtime: StateReader, item: ContainmentItem): Containment | undefined {
   return readBlocks(getStore(runtime), derivePrincipal(NamespaceId(item.namespace), 'entity', item.name))
     .filter(({ releasedMs }) => releasedMs === 0 || releasedMs > item.blockedMs)
-    .filter(({ sparedUntilMs }) => sparedUntilMs === 0 || item.revision === sparingRevision)
+    .filter(({ sparedUntilMs }) => sparedUntilMs <= Number(item.revision))
     .flatMap(({ key }) => readContainment(getStore(runtime), key) ?? [])
     .sort((a, b) => a.operatorLevel - b.operatorLevel)
     .at(-1);
@@ -152,6 +149,9 @@ export function listLoginItems(
   containment: Containment,
 ): readonly ContainmentItem[] {
   const common = { kind: 'login', isCertain: true, blockedMs: containment.blockedMs };
+  // Only an entity's aliases lead to its users and roles, so this item needs a dismissal.
+  if (containment.kind === 'login')
+    return [createItem(runtime, { scope, mount: undefined }, { ...common, path: containment.name || 'login:*' })];
   return listLogins(runtime, scope, containment)
     .filter(({ needsReplacement }) => needsReplacement)
     .map(({ mount, name, path = `login/${name}` }) => createItem(runtime, { scope, mount }, { ...common, path, name }));

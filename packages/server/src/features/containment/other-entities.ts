@@ -4,25 +4,31 @@ import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
-import { NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { serviceRolePrefix } from '@lockstep/service/names';
 import type { Gap, UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, isWithin, type Scope } from '../../request/scope.ts';
+import { findScope, getTenantId, isWithin, type Scope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
-import { iterateCallers, iterateDetachedLogins, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
+import {
+  iterateCallers,
+  iterateDeletedLogins,
+  iterateDetachedLogins,
+  iterateUsesOfPath,
+  type Use,
+} from '../inventory/uses/read-uses.ts';
 import {
   createItem,
   explainOtherAliases,
+  listLoginItems,
   listLogins,
   findItemMount,
   listSubjectMounts,
-  sparingRevision,
 } from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
 import { findContainmentScope, getStore, isSpared } from './store.ts';
@@ -50,23 +56,31 @@ export async function findOtherEntities(
     subjects.add(subject);
     tracedMounts.add(caller.loginMount);
   }
+  if (subjects.size === 0) return { items: [], tracedMounts };
+  const isOther = ({ caller, subject, isMerged }: Pick<Use, 'caller' | 'subject' | 'isMerged'>): boolean => {
+    const isBlocked = caller.linkedEntities.some(
+      (one) => !one.isHandedOver && isContained(one.namespace, one.entityId),
+    );
+    return isMerged || (subject !== '' && subjects.has(subject) && !isOwn(caller) && !isBlocked);
+  };
   const top = findOperatorScope(runtime, home, containment);
   // The logins of other tenants must not change the items that the tenant sees.
   const [inside, outside] = [new Map<string, ContainmentItem>(), new Map<string, ContainmentItem>()];
-  for await (const scope of subjects.size === 0 ? [] : scanScopes(runtime, top))
-    for await (const use of iterateLogins(runtime, scope)) {
-      const { caller, subject, isMerged } = use;
-      const isBlocked = caller.linkedEntities.some(
-        (one) => !one.isHandedOver && isContained(one.namespace, one.entityId),
-      );
-      if (!isMerged && (subject === '' || !subjects.has(subject) || isOwn(caller) || isBlocked)) continue;
-      const [items, owner] = isWithin(scope, home.id) ? [inside, home] : [outside, top];
-      const item =
-        isMerged || items.size >= otherEntitiesMax
-          ? createUnknownLoginsItem(runtime, owner, containment)
-          : createEntityItem(runtime, use, containment);
-      items.set(item.id, item);
-    }
+  const add = (isInside: boolean, isMerged: boolean, create: (owner: Scope) => ContainmentItem): void => {
+    const [items, owner] = isInside ? [inside, home] : [outside, top];
+    const isUnknown = isMerged || items.size >= otherEntitiesMax;
+    const item = isUnknown ? createUnknownLoginsItem(runtime, owner, containment) : create(owner);
+    items.set(item.id, item);
+  };
+  for await (const scope of scanScopes(runtime, top))
+    for await (const use of iterateLogins(runtime, scope))
+      if (isOther(use)) add(isWithin(scope, home.id), use.isMerged, () => createEntityItem(runtime, use, containment));
+  // Only the top-level ancestor of a deleted namespace is known.
+  for await (const { tenant, ...use } of iterateDeletedLogins(runtime)) {
+    const isInside = home.id === rootNamespace || tenant === getTenantId(home);
+    if (isOther(use) && (isInside || top.id === rootNamespace))
+      add(isInside, use.isMerged, (owner) => createDeletedItem(runtime, owner, containment, use.caller));
+  }
   return { items: [...inside.values(), ...outside.values()], tracedMounts };
 }
 
@@ -81,8 +95,14 @@ export async function findRedefinedLogins(
   const isContained = ({ namespace, entityId }: Pick<UseCaller, 'namespace' | 'entityId'>): boolean =>
     containment.principals.includes(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
   for (const [id, some] of Map.groupBy(changes, ({ mount }) => mount)) {
-    const scope = findScope(runtime, NamespaceId(some[0]?.namespace ?? ''));
-    if (scope === undefined) continue;
+    const namespace = NamespaceId(some[0]?.namespace ?? '');
+    const scope = findScope(runtime, namespace);
+    if (scope === undefined) {
+      const home = findContainmentScope(runtime, containment);
+      if (home !== undefined)
+        found.set(namespace, createDeletedItem(runtime, home, containment, { namespace, entityId: '*' }));
+      continue;
+    }
     const byRole = Map.groupBy(some, ({ path }) => path.toLowerCase().split('/')[path.startsWith('import/') ? 2 : 1]);
     for await (const use of iterateMountLogins(runtime, scope, id)) {
       const { caller, lastMs } = use;
@@ -127,7 +147,7 @@ interface LateSearch {
   readonly flushMembers: FlushMembers;
 }
 
-/** Returns the items for the logins after the last scan. */
+/** Returns the items for the logins after the last scan, and for the login credentials that have begun to work since. */
 export async function findLateItems(
   runtime: Runtime,
   call: Call,
@@ -136,7 +156,9 @@ export async function findLateItems(
 ): Promise<readonly ContainmentItem[]> {
   const { stored, flushMembers } = search;
   if (stored.some((item) => isLoginChange(runtime, containment, item))) await runtime.withoutTracking(flushMembers);
+  const home = containment.release === undefined ? findContainmentScope(runtime, containment) : undefined;
   const items = [
+    ...(home === undefined ? [] : listLoginItems(runtime, home, containment)),
     ...(await findRedefinedLogins(runtime, containment, stored)),
     ...(await findLateExternalLogins(runtime, containment, search)),
   ];
@@ -212,8 +234,20 @@ export function createEntityItem(
 ): ContainmentItem {
   const name = getLoginEntityId(caller);
   const fields = { kind: 'entity', name, path: `identity/entity/id/${name}`, isCertain: true, lastUsedMs: lastMs };
-  const revision = sparedUntilMs > 0 ? sparingRevision : '';
+  // The revision is the latest time that the entity's containment may spare. An offboarding sets no limit.
+  const revision = sparedUntilMs === 0 ? '' : String(sparedUntilMs < blockedMs ? sparedUntilMs : Infinity);
   return createItem(runtime, { scope, mount: undefined }, { ...fields, blockedMs, revision });
+}
+
+/** Returns an item of `scope` for an entity of a deleted namespace, which cannot be contained. */
+function createDeletedItem(
+  runtime: StateReader,
+  scope: Scope,
+  { blockedMs }: Containment,
+  { namespace, entityId }: Pick<UseCaller, 'namespace' | 'entityId'>,
+): ContainmentItem {
+  const path = `(deleted ${namespace})/identity/entity/id/${entityId}`;
+  return createItem(runtime, { scope, mount: undefined }, { kind: 'entity', path, blockedMs });
 }
 
 function createUnknownLoginsItem(runtime: StateReader, scope: Scope, { blockedMs }: Containment): ContainmentItem {

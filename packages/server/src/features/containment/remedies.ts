@@ -14,9 +14,9 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
-import { requireAuthority, requireTrustedOperator } from './authority.ts';
+import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
-import { findItemMount, isItemOpen, sparingRevision } from './items.ts';
+import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
 import {
   checkScan,
@@ -27,6 +27,7 @@ import {
   formatItem,
 } from './status.ts';
 import { getStore, listItems } from './store.ts';
+import { findTrustLevel, requireTrustedOperator } from './trust.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
 import { findLateItems } from './other-entities.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
@@ -38,7 +39,7 @@ interface DismissOptions {
   readonly flushMembers: FlushMembers;
 }
 
-/** Dismisses items by ID or path. A path that is in several lists is ambiguous. */
+/** Dismisses items by ID or path. A path that is in several lists is ambiguous. A higher operator can repeat a dismissal. */
 export async function dismissItems(
   runtime: Runtime,
   call: Call,
@@ -46,12 +47,13 @@ export async function dismissItems(
   { items: names, reason, flushMembers }: DismissOptions,
 ): Promise<Decision<TokenFact>> {
   requireAuthority(runtime, call, containment);
-  const { key } = containment;
+  const { key, blockedMs } = containment;
+  const operatorLevel = findTrustLevel(runtime, call);
   const { problems } = await requireScan(runtime, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   requireUnlistedCaller(call, containment, stored);
-  requireTrustedOperator(runtime, call, containment, { items: stored, problems });
+  await requireTrustedOperator(runtime, call, containment, stored);
   const open = new Set(await filterUnresolvedItems(runtime, call, stored, { containment, flushMembers }));
   const entries = await mapYielding(stored, (item) => {
     const path = formatFullPath(runtime, call, item);
@@ -65,15 +67,14 @@ export async function dismissItems(
   if (problems.length > 0) open.add(evidence);
   const byName = Map.groupBy([...entries.flat(), { name: evidenceItemId, item: evidence }], ({ name }) => name);
   const selected = names.flatMap((name, at) => {
-    const matches = byName
-      .get(name)
-      ?.map(({ item }) => item)
-      .filter((item) => open.has(item));
-    if (matches === undefined)
+    const named = byName.get(name)?.map(({ item }) => item);
+    if (named === undefined)
       throw fieldError(
         'items',
         `has no item of this containment at index ${at}; use a complete path or an ID from its status`,
       );
+    const matches = named.filter((item) => open.has(item));
+    if (matches.length === 0) return named.filter((item) => item.dismissedMs > 0 && item.operatorLevel < operatorLevel);
     if (matches.length > 1)
       throw fieldError(
         'items',
@@ -86,7 +87,7 @@ export async function dismissItems(
       );
     return matches;
   });
-  const dismissal = { dismissedMs: call.now, dismissedBy: describeOperator(call), reason };
+  const dismissal = { dismissedMs: call.now, dismissedBy: describeOperator(call), reason, operatorLevel, blockedMs };
   const items = [...new Set(selected)].map((item) => ({ ...item, ...dismissal }));
   call.state.version(containmentPrefix + key);
   return { facts: [{ type: 'containmentItemsStored', key, items }], reply: { data: { dismissed: items.length } } };
@@ -96,7 +97,8 @@ export async function dismissItems(
 export async function rotateAccounts(runtime: Runtime, call: Call, containment: Containment): Promise<RotateResponse> {
   await requireScan(runtime, containment);
   const endMs = Math.min(performance.now() + rotationDurationMsMax, call.deadline);
-  const accounts = await listOpenItems(runtime, call, containment, 'static-account');
+  const listed = (await listItems(runtime, containment)).filter(({ kind }) => kind === 'static-account');
+  const accounts = await filterOpenItems(runtime, call, listed);
   const rotated: string[] = [];
   const failed: { readonly path: string; readonly error: string }[] = [];
   for (const item of accounts) {
@@ -139,26 +141,31 @@ export async function release(
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
-  const { isFinished, problems } = await checkScan(runtime, containment, readScan(call.state, key));
+  const { isFinished } = await checkScan(runtime, containment, readScan(call.state, key));
   if (!isFinished)
     throw new LockstepError(
       'failed-precondition',
       'credentials of this principal are still being revoked; read the status',
     );
-  const logins = (await listOpenItems(runtime, call, containment, 'login')).map((item) =>
-    formatFullPath(runtime, call, item),
-  );
+  // The logins after a release have a new credential, so the status stops searching them.
+  const stored = await listItems(runtime, containment);
+  const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
+  const credentials = [...stored, ...items].filter(({ kind }) => kind === 'login');
+  const logins = (await filterOpenItems(runtime, call, credentials)).map((item) => formatFullPath(runtime, call, item));
   if (logins.length > 0)
     throw new LockstepError(
       'failed-precondition',
       `the old credential could log in again; first replace or dismiss ${logins.join(', ')}`,
     );
-  // The logins after a release have a new credential, so the status stops searching them.
-  const stored = await listItems(runtime, containment);
-  const items = await findLateItems(runtime, call, containment, { stored, flushMembers });
   requireUnlistedCaller(call, containment, [...stored, ...items]);
-  requireTrustedOperator(runtime, call, containment, { items: [...stored, ...items], problems });
-  const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
+  await requireTrustedOperator(runtime, call, containment, items);
+  const released = {
+    key,
+    logTimeMs: getLogTimeMs(call),
+    releasedMs: call.now,
+    releasedBy: describeOperator(call),
+    operatorLevel: findTrustLevel(runtime, call),
+  };
   const others = containment.principals
     .flatMap((principal) => readBlocks(call.state, principal))
     .filter((block) => block.key !== key && block.releasedMs === 0 && !isRetirement(block))
@@ -186,25 +193,12 @@ function requireUnlistedCaller(
     throw new LockstepError('denied', 'this token derives from the contained principal; use another token');
   const linked = toLinkedEntities(caller?.provenance ?? []);
   const isCaller = ({ name, revision }: ContainmentItem): boolean =>
-    linked.some(({ entityId, isHandedOver }) => entityId === name && !(isHandedOver && revision === sparingRevision));
+    linked.some(({ entityId, isHandedOver }) => entityId === name && !(isHandedOver && revision !== ''));
   if (items.some((item) => item.kind === 'entity' && item.dismissedMs === 0 && isCaller(item)))
     throw new LockstepError(
       'denied',
       'this token derives from an entity that the containment lists; use another token',
     );
-}
-
-async function listOpenItems(
-  runtime: Runtime,
-  call: Call,
-  containment: Containment,
-  kind: string,
-): Promise<readonly ContainmentItem[]> {
-  return await filterOpenItems(
-    runtime,
-    call,
-    (await listItems(runtime, containment)).filter((item) => item.kind === kind),
-  );
 }
 
 async function requireScan(runtime: Runtime, containment: Containment): ReturnType<typeof checkScan> {

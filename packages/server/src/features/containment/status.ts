@@ -23,14 +23,15 @@ import { toCredentialList } from './credential-tally.ts';
 import { findItemMount, isItemOpen, listLogins, findEntityContainment } from './items.ts';
 import { followedContainmentsMax, gapsListedMax } from './limits.ts';
 import { readCarriedItemCount } from './carried-items.ts';
-import { countItems, getStore, listItems } from './store.ts';
+import { countItems, getStore, listItems, withoutDismissal } from './store.ts';
+import { findCompromisedNamespaces, isTrusted } from './trust.ts';
 import { listSuspendedServices } from './services.ts';
 import { listUnscannedServices } from './suspension-monitor.ts';
 import { isPublished } from './certificate-items.ts';
 import { findLateItems } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
-import { hasLaterImport } from './unrevoked-finder.ts';
+import { explainSourceVaultTokens, hasLaterImport } from './unrevoked-finder.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -92,7 +93,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
   login: [
     'replace',
-    'Replace or delete the login credential. If another system manages it, do so there, and dismiss this item.',
+    'Replace or delete the login credential. If another system manages it, or this item stays although the credential is new, then dismiss this item.',
   ],
   service: [
     'review',
@@ -100,7 +101,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   entity: [
     'review',
-    'This entity has logged in with the same credential, or as a user or role that the principal wrote; for *, search the audit log. Contain the entity and resolve that containment, or dismiss this item if it is another client.',
+    'This entity has logged in with the same credential, or as a user or role that the principal wrote; for * or a deleted namespace, search the audit log. Contain the entity and resolve that containment, with a token that may dismiss this item. Or dismiss this item if it is another client.',
   ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };
@@ -118,9 +119,8 @@ export async function readStatus(
   const open = new Set(await filterOpenItems(runtime, call, items));
   const isLast = stored.isFinished && open.size === 0;
   const late = isLast ? await findLateItems(runtime, call, containment, { stored: items, flushMembers }) : [];
-  const entities = [...items, ...late].filter(({ kind }) => kind === 'entity');
-  for (const item of await filterUnresolvedItems(runtime, call, entities, { containment, flushMembers }))
-    open.add(item);
+  const rest = [...items.filter(({ kind }) => kind === 'entity'), ...late];
+  for (const item of await filterUnresolvedItems(runtime, call, rest, { containment, flushMembers })) open.add(item);
   const lists = await formatLists(runtime, call, [...open], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const suspended = await listSuspendedServices(runtime, call, containment, items);
@@ -175,6 +175,7 @@ export async function checkScan(
   if (lost > 0 && !containment.isArchived) scan.problems.push(loss);
   if (await hasLaterImport(runtime, containment))
     scan.problems.push('Leases or certificates were imported after the scan. Repeat the containment to list them.');
+  scan.problems.push(...explainSourceVaultTokens(runtime, containment).filter((one) => !scan.problems.includes(one)));
   const names = await listUnscannedServices(runtime, containment);
   const hasRestarted = scan.isFinished && readScan(getStore(runtime), scan.key).scannedMs !== scan.scannedMs;
   if (names.length === 0 && !hasRestarted) return scan;
@@ -221,11 +222,13 @@ export async function filterUnresolvedItems(
   // Containments can list each other, and the same entities. The first one's own items decide on those.
   const listed = new Set(items.filter(({ kind, name }) => kind === 'entity' && name !== '').map(({ id }) => id));
   const known = new Map<string, readonly Containment[] | undefined>([[source.containment.key, []]]);
+  let compromised: ReadonlySet<string> | undefined;
   const leadsToOpenItem = async (item: ContainmentItem): Promise<boolean> => {
     const reached = new Map(listEntityContainments(runtime, [item]).map((one) => [one.key, one]));
     for (const [key, containment] of reached) {
+      compromised ??= await findCompromisedNamespaces(runtime, call, source.containment, items);
       if (!known.has(key) && known.size <= followedContainmentsMax)
-        known.set(key, await findDependencies(runtime, call, { containment, flushMembers }, listed));
+        known.set(key, await findDependencies(runtime, call, { containment, flushMembers, compromised }, listed));
       const next = known.get(key);
       if (next === undefined) return true;
       for (const one of next) reached.set(one.key, one);
@@ -240,14 +243,18 @@ export async function filterUnresolvedItems(
 async function findDependencies(
   runtime: Runtime,
   call: Call,
-  { containment, flushMembers }: ItemSource,
+  { containment, flushMembers, compromised }: ItemSource & { readonly compromised: ReadonlySet<string> },
   ignoredIds: ReadonlySet<string>,
 ): Promise<readonly Containment[] | undefined> {
   // The thief may control the tenant that can release this containment and dismiss its items.
   if (compareAuthority(runtime, call, containment) > 0) return undefined;
+  const counts = (action: Pick<ContainmentItem, 'operatorLevel'> | undefined): boolean =>
+    action !== undefined && isTrusted(runtime, containment, action, compromised);
   const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
-  if (!isFinished || (problems.length > 0 && !(await findAcceptance(runtime, containment, problems)))) return undefined;
-  const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
+  if (!isFinished || (containment.release !== undefined && !counts(containment.release))) return undefined;
+  if (problems.length > 0 && !counts(await findAcceptance(runtime, containment, problems))) return undefined;
+  const visible = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
+  const stored = visible.map((item) => (item.dismissedMs === 0 || counts(item) ? item : withoutDismissal(item)));
   const late = await findLateItems(runtime, call, containment, { stored, flushMembers });
   const items = [...stored, ...late].filter(({ id }) => !ignoredIds.has(id));
   return (await filterOpenItems(runtime, call, items)).length > 0 ? undefined : listEntityContainments(runtime, items);

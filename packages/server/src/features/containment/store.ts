@@ -54,9 +54,10 @@ export async function* scanContainments(
   }
 }
 
+/** Returns a containment's items. A wider containment discards the earlier dismissals, which `since` may have allowed. */
 export async function listItems(
   runtime: StateReader,
-  { key }: Containment,
+  { key, blockedMs }: Containment,
   which: 'listed' | 'places' = 'listed',
 ): Promise<readonly ContainmentItem[]> {
   const items: ContainmentItem[] = [];
@@ -64,10 +65,14 @@ export async function listItems(
   for await (const storageKey of scanKeys(getStore(runtime), which === 'places' ? places : itemsPrefix(key))) {
     if (which === 'listed' && storageKey.startsWith(places)) continue;
     const item = readItem(getStore(runtime), key, storageKey.slice(itemsPrefix(key).length));
-    if (item !== undefined) items.push(item);
+    if (item !== undefined) items.push(item.blockedMs < blockedMs ? withoutDismissal(item) : item);
   }
   return items;
 }
+
+/** Leaves the item of the evidence unchanged, which has no kind and exists only as a dismissal. */
+export const withoutDismissal = (item: ContainmentItem): ContainmentItem =>
+  item.kind === '' ? item : { ...item, dismissedMs: 0 };
 
 /** Returns the number of a containment's listed items, including closed ones. */
 export const countItems = (runtime: Pick<StateReader, 'state'>, key: string): number =>

@@ -11,9 +11,11 @@ import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
-import { containmentPrefix, scanPrefix } from '@lockstep/auth/token/containment/records';
+import { containmentPrefix, parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
-import { MountId } from '@lockstep/contract/ids';
+import { MountId, rootNamespace } from '@lockstep/contract/ids';
+import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import { lastImportKey } from '@lockstep/contract/take-over';
 import { findContainmentScope, getStore } from './store.ts';
 import type { UseSummary } from './use-summary.ts';
@@ -26,6 +28,9 @@ interface UnrevokedSearch {
 
 const forgottenProblem =
   'Too many leases were deleted with revoke-force to record their owners. Check that their credentials have been removed.';
+
+const sourceVaultProblem =
+  "The source Vault's tokens are not blocked, and their uses are not listed. Revoke the principal's tokens there, and find their requests in both audit logs.";
 
 /**
  * Yields the items of the certificates and leases that may work elsewhere after a scan, and the problems of their evidence.
@@ -69,6 +74,14 @@ export async function hasLaterImport(runtime: StateReader, containment: Containm
     for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts)
       if (getScanState(runtime, MountId(id)).version(lastImportKey) > Math.max(scannedIndex, afterIndex)) return true;
   return false;
+}
+
+/** Returns a problem while the cluster accepts the tokens of a source Vault, which have no links. */
+export function explainSourceVaultTokens(runtime: StateReader, { kind, key }: Containment): readonly string[] {
+  if (kind === 'token' || parseContainmentKey(key).namespace !== rootNamespace) return [];
+  return readSourceVaultConfig(getScanState(runtime, clusterMounts.forwarding))?.isTrusted === true
+    ? [sourceVaultProblem]
+    : [];
 }
 
 async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, scope: Scope): AsyncGenerator<ItemDraft> {

@@ -20,10 +20,11 @@ import {
   pathUsesPrefix,
   subjectPrefix,
   callerKey,
+  usePrefix,
 } from '../../../apply/inventory/keys.ts';
 import { readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { findScope, getRoutingState, type Scope } from '../../../request/scope.ts';
+import { findScope, getRoutingState, isNamespaceLive, type Scope } from '../../../request/scope.ts';
 
 type Runtime = Pick<StateReader, 'state' | 'time'>;
 
@@ -139,25 +140,54 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
 
 /** Yields the logins at a namespace's disabled auth mounts that may have a subject. Their paths omit the mount's. */
 export async function* iterateDetachedLogins(runtime: Runtime, scope: Scope): AsyncGenerator<Use> {
-  const [state, prefix] = [getUsesState(runtime), namespaceUsesPrefix(scope.id)];
-  for (let from = prefix; ; ) {
-    const [first] = await state.keys({ prefix, from, limit: 1 });
+  for await (const key of scanLoginKeys(runtime, scope.id, (first) => readUse(runtime, first) === undefined)) {
+    const use = readSubjectLogin(runtime, key) && readUse(runtime, key, 'optional');
+    if (use !== undefined) yield use;
+  }
+}
+
+type SubjectLogin = Pick<Use, 'caller' | 'subject' | 'isMerged' | 'lastMs'> & { readonly tenant: string };
+
+/** Yields the logins that may have a subject, in all namespaces whose deletion has started. */
+export async function* iterateDeletedLogins(runtime: Runtime): AsyncGenerator<SubjectLogin> {
+  for (let from = usePrefix; ; ) {
+    const [first] = await getUsesState(runtime).keys({ prefix: usePrefix, from, limit: 1 });
     if (first === undefined) return;
-    const mount = first.slice(prefix.length).split('/').slice(0, -3).join('/');
-    // A tilde sorts after every hash.
-    from = `${mountUsesPrefix(scope.id, mount)}~`;
-    if (readUse(runtime, first) !== undefined) continue;
-    for await (const key of scanKeys(state, pathUsesPrefix({ namespace: scope.id, mount, path: 'login' }))) {
-      const use = readDetachedLogin(runtime, key);
-      if (use !== undefined) yield use;
+    const namespace = NamespaceId(first.split('/')[1] ?? '');
+    from = `${namespaceUsesPrefix(namespace)}~`;
+    for await (const key of isNamespaceLive(runtime, namespace) ? [] : scanLoginKeys(runtime, namespace, () => true)) {
+      const login = readSubjectLogin(runtime, key);
+      if (login !== undefined) yield login;
     }
   }
 }
 
-/** Returns the login at a key if it may have a subject, even if its mount is gone. */
-export function readDetachedLogin(runtime: Runtime, key: string): Use | undefined {
-  const use = readUse(runtime, key, 'optional');
-  return use?.capability === 'login' && (use.subject !== '' || use.isMerged) ? use : undefined;
+/** Yields the keys of the logins at each mount of a namespace whose first key `selects` accepts. */
+async function* scanLoginKeys(
+  runtime: Runtime,
+  namespace: NamespaceId,
+  selects: (first: string) => boolean,
+): AsyncGenerator<string> {
+  const [state, prefix] = [getUsesState(runtime), namespaceUsesPrefix(namespace)];
+  for (let from = prefix; ; ) {
+    const [first] = await state.keys({ prefix, from, limit: 1 });
+    if (first === undefined) return;
+    const mount = first.slice(prefix.length).split('/').slice(0, -3).join('/');
+    // A tilde sorts after every hash and ID.
+    from = `${mountUsesPrefix(namespace, mount)}~`;
+    if (selects(first)) yield* scanKeys(state, pathUsesPrefix({ namespace, mount, path: 'login' }));
+  }
+}
+
+/** Returns the login at a key if it may have a subject, even if its mount or namespace is gone. */
+export function readSubjectLogin(runtime: Runtime, key: string): SubjectLogin | undefined {
+  const state = getUsesState(runtime);
+  const stored = readStoredUse(state, key);
+  const { caller, tenant = '' } = readStoredCaller(state, parseCallerId(key)) ?? {};
+  if (stored?.capability !== 'login' || caller === undefined) return undefined;
+  const [subject, { isMerged }] = [getSubject(stored), stored];
+  if (subject === '' && !isMerged) return undefined;
+  return { caller, tenant, subject, isMerged, lastMs: readLastMs(runtime, key, stored) };
 }
 
 /** Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones. Their uses may be in descendants. */
@@ -215,12 +245,18 @@ export function readUse(
     isForwarded: detail === 'forwarded',
     eventType: capability === 'subscribe' ? detail : '',
     credentialAccessor: capability === 'login' && !detail.startsWith(subjectPrefix) ? detail : '',
-    subject: detail.startsWith(subjectPrefix) ? detail : '',
-    lastMs: correctEnd(stored.lastMs, { byMs: state.rewoundMs(key), toMs: getRewoundToMs(runtime) }),
+    subject: getSubject(stored),
+    lastMs: readLastMs(runtime, key, stored),
     address,
     revision,
     ttlSeconds: stored.ttlSeconds,
   };
+}
+
+const getSubject = ({ detail }: StoredUse): string => (detail.startsWith(subjectPrefix) ? detail : '');
+
+function readLastMs(runtime: Runtime, key: string, { lastMs }: StoredUse): number {
+  return correctEnd(lastMs, { byMs: getUsesState(runtime).rewoundMs(key), toMs: getRewoundToMs(runtime) });
 }
 
 function decodeCapability({ capability }: StoredUse): Use['capability'] {

@@ -1,0 +1,90 @@
+// A principal that has changed access can control any operator of that namespace and its descendants, and no list of those
+// is complete. See "Dismissals" in docs/design/containment.md.
+import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
+import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { getServicePath } from '@lockstep/service/names';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
+import { outsideLoginProblem } from './item-finder.ts';
+import { findEntityContainment, findItemMount } from './items.ts';
+import { followedContainmentsMax } from './limits.ts';
+import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
+
+/**
+ * Returns the IDs of the namespaces in which a principal, or an entity to which its items lead, may have changed access.
+ *
+ * @param unstored - Further items of the containment.
+ */
+export async function findCompromisedNamespaces(
+  runtime: StateReader,
+  call: Call,
+  first: Containment,
+  unstored: readonly ContainmentItem[],
+): Promise<ReadonlySet<string>> {
+  const compromised = new Set<string>();
+  const reached = new Map([[first.key, first]]);
+  for (const [key, containment] of reached) {
+    if (reached.size > followedContainmentsMax) return new Set([rootNamespace]);
+    const add = (namespace: string, lastMs = 0): void => {
+      if (!isSpared(runtime, containment, lastMs || containment.blockedMs))
+        compromised.add(namespace).add(parseContainmentKey(key).namespace);
+    };
+    const { scannedMs, problems } = readScan(getStore(runtime), key);
+    if (scannedMs === 0 || problems.length > 0)
+      add(problems.includes(outsideLoginProblem) ? rootNamespace : parseContainmentKey(key).namespace);
+    const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
+    await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {
+      if (mayGrantAccess(runtime, item)) add(item.namespace, item.lastUsedMs);
+      if (item.kind !== 'entity' || item.dismissedMs > 0) return;
+      const next = findEntityContainment(runtime, item);
+      if (next === undefined) add(item.namespace);
+      else if (!reached.has(next.key)) reached.set(next.key, next);
+    });
+  }
+  return compromised;
+}
+
+/** Reports whether an item can stand for a credential without a link. Even a transit signature can be one, as a JWT. */
+function mayGrantAccess(runtime: StateReader, { kind, mount, mountPath, path }: ContainmentItem): boolean {
+  if (!['change', 'key', 'secret', 'imported-certificate'].includes(kind)) return false;
+  // The logins of a service have links.
+  if ([getServicePath(''), 'cubbyhole/'].some((prefix) => (mountPath + path).startsWith(prefix))) return false;
+  return findItemMount(runtime, mount)?.engine.inventory?.secrets === undefined;
+}
+
+/** Returns the `operatorLevel` of the caller's dismissals and releases. A root token lies above the root namespace. */
+export function findTrustLevel(runtime: StateReader, call: Call): number {
+  const isRootToken = call.caller?.isRoot === true && findCallerScope(runtime, call).id === rootNamespace;
+  return findOperatorLevel(runtime, call) + Number(isRootToken);
+}
+
+/** Reports whether a dismissal or release of a containment came from outside the compromised namespaces. */
+export function isTrusted(
+  runtime: StateReader,
+  containment: Containment,
+  { operatorLevel }: Pick<ContainmentItem, 'operatorLevel'>,
+  compromised: ReadonlySet<string>,
+): boolean {
+  const home = findContainmentScope(runtime, containment);
+  if (home === undefined) return false;
+  return ![home.id, ...home.ancestors.toReversed()].slice(operatorLevel).some((id) => compromised.has(id));
+}
+
+/** @throws {LockstepError} `denied` if the principal may control the caller. */
+export async function requireTrustedOperator(
+  runtime: StateReader,
+  call: Call,
+  containment: Containment,
+  unstored: readonly ContainmentItem[],
+): Promise<void> {
+  const compromised = await findCompromisedNamespaces(runtime, call, containment, unstored);
+  if (!isTrusted(runtime, containment, { operatorLevel: findTrustLevel(runtime, call) }, compromised))
+    throw new LockstepError(
+      'denied',
+      'the principal or a listed entity may have changed who has access; contain the listed entities, or use a root token or an operator of an ancestor namespace',
+    );
+}
