@@ -17,6 +17,8 @@ interface Theft {
   readonly name: string;
   readonly sentMs: number;
   readonly credentials: Login[];
+  /** Operators' tokens without a link to the thief, who has changed access. */
+  readonly backdoors: string[];
   /** The paths that must be listed, each until a wall-clock time. */
   readonly expected: Map<string, number>;
   /** What the statuses have shown so far. */
@@ -46,7 +48,7 @@ export const workload: Workload = {
     let count = 0;
     const steal = async (run: Escape, random: SeededRandom): Promise<void> => {
       const known = { credentials: [], expected: new Map(), listed: new Set<string>(), problems: new Set<string>() };
-      const theft = { ...known, world, logins, name: `escape-${++count}`, sentMs: performance.now() };
+      const theft = { ...known, backdoors: [], world, logins, name: `escape-${++count}`, sentMs: performance.now() };
       thefts.push([theft, await run(theft, random)]);
     };
     return {
@@ -135,13 +137,29 @@ const createRole: Escape = async (theft) => {
   const [{ write }, role_id] = [theft.world, theft.name];
   const { client_token: token, entity_id } = requireOk(await theft.logins[0].logIn(role_id)).auth;
   const path = `auth/escape/role/${role_id}`;
-  await write(`sys/policies/acl/${role_id}`, allow(path));
+  await write(`sys/policies/acl/${role_id}`, allow(path, 'sys/containment/*'));
+  theft.backdoors.push((await write('auth/token/create', { policies: role_id })).auth.client_token);
   await write(`identity/entity/id/${entity_id}`, { policies: role_id });
   await write(path, { role_id, token_policies: group }, { token });
   // Like a password, another's secret ID has no link to the thief.
   const { secret_id } = (await write<{ secret_id: string }>(`${path}/secret-id`)).data;
   await readSecret(theft, (await write('auth/escape/login', { role_id, secret_id }, anonymous)).auth.client_token);
   return `entity:${entity_id}`;
+};
+
+const reusePassword: Escape = async (theft) => {
+  const [{ world, name }, { write }] = [theft, theft.world];
+  const user = `auth/${name}/users/ann`;
+  await write(`sys/auth/${name}`, { type: 'userpass' });
+  await write(user, { password: 'stolen', token_policies: group });
+  const { auth } = await write(`auth/${name}/login/ann`, { password: 'stolen' }, anonymous);
+  await readSecret(theft, auth.client_token);
+  const principal = `entity:${auth.entity_id}`;
+  await write('sys/containment/contain', { principal });
+  for (const password of ['new', 'stolen']) await write(user, { password });
+  const { replace } = (await write<ContainmentStatus>('sys/containment/status', { principal })).data;
+  if (isIntact(theft) && !replace.items.some(({ path }) => path === user)) world.fail('escape/reused-password', name);
+  return principal;
 };
 
 const defineService = (name: string): object => ({
@@ -187,6 +205,7 @@ const escapes = [
   logInTwice,
   disableSecondMount,
   createRole,
+  reusePassword,
   interceptInvitation,
   declareApprovedService,
 ];
@@ -230,6 +249,12 @@ async function resolve(theft: Theft, name: string, outer: readonly string[] = []
     // The rest waits for the containment that listed this entity.
     if (own.length === 0 && open.length > 0) return;
     const items = ['evidence'];
+    for (const token of outer.length === 0 ? theft.backdoors : [])
+      if (
+        (await theft.world.call('write', 'sys/containment/dismiss', { principal, items }, { token })).ok &&
+        isIntact(theft)
+      )
+        theft.world.fail('escape/dismissed-by-thief', theft.name);
     for (const problem of data.evidence.problems) theft.problems.add(problem);
     for (const item of own) if (!(await remedy(theft, item, [...outer, name]))) items.push(item.id);
     await write('sys/containment/dismiss', { principal, items });
