@@ -25,6 +25,7 @@ export interface RouteDeclaration {
     | 'nothing'
     | 'permissions'
     | 'service'
+    | 'host'
     | 'namespace'
     | 'mount'
     | 'mount-settings'

@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { createShopTenant, job, rule } from './team.fixture.ts';
+import { enrollHost } from './diagnosis.fixture.ts';
+import { createShopTenant, job, logInOnHost, rule } from './team.fixture.ts';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
 
 let node: TestNode;
@@ -73,6 +74,28 @@ test('omits a need only if the same changes remove it', async () => {
   const check = (env: object) =>
     listDependents(shop, write('sys/services/shop-web', { ...web, env }), remove('flat/shop/key'));
   expect([await check({}), await check(web.env)]).toEqual(['', 'shop-web']);
+});
+
+test('names the services of a host group that loses its last working host', async () => {
+  const admin = await createShop('hosts');
+  const removeHost = (name: string) => write('sys/hosts/groups/web/remove', { name });
+  const disable = (name: string) => write(`identity/entity/name/host-${name}`, { disabled: true });
+  const host = await enrollHost(admin, 'one', []);
+  await enrollHost(admin, 'two', []);
+  await admin.write('sys/hosts/groups/web/invite', { name: 'invited' });
+  await admin.write('sys/policies/acl/denied', {
+    policy: rule('spiffe/*', 'deny') + rule('spiffe/role/hosts-web/mintjwt', 'deny'),
+  });
+  expect.soft(await listDependents(admin, disable('one'), disable('two'))).toBe('shop-web');
+  expect(await listDependents(admin, removeHost('one'))).toBe('');
+  expect(await listDependents(admin, removeHost('one'), removeHost('two'))).toBe('shop-web');
+  await admin.write('identity/entity/name/host-two', { disabled: true });
+  expect(await listDependents(admin, write('identity/entity/name/host-one', { policies: 'denied' }))).toBe('shop-web');
+  expect(await listDependents(admin, removeHost('two'))).toBe('');
+  expect(await listDependents(admin, removeHost('one'))).toBe('shop-web');
+  await logInOnHost(host, 'web', 'shop-web');
+  await admin.write('sys/hosts/groups/web/remove', { name: 'one' });
+  await expect(logInOnHost(host, 'web', 'shop-web')).rejects.toThrow('403');
 });
 
 test("names a descendant's services, and none that the client cannot read", async () => {

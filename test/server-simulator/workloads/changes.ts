@@ -22,6 +22,7 @@ type Deliveries = { readonly [service: string]: () => Promise<unknown> };
 const namespace = 'changes';
 const mounts = ['kv', 'ca', 'spare', 'spiffe', 'auth/spiffe', 'auth/approle', 'auth/jobs'];
 const onHosts = { owner: 'team', runs_on: { hosts: 'fleet' }, env: { KEY: 'kv/used' } };
+const hostEntity = 'identity/entity/name/host-one';
 const deny = (path: string): Change => [
   'write',
   'sys/policies/acl/default',
@@ -34,6 +35,7 @@ const reversibleChanges: readonly Change[] = [
   ...['kv/used', 'kv/idle', 'spiffe/role/hosts-fleet/mintjwt', 'ca/issue/service-job', 'sys/services/web'].map(deny),
   ['delete', 'kv/used'],
   ['delete', 'kv/idle'],
+  ['write', hostEntity, { disabled: true }],
   ['write', 'auth/spiffe/config', { audience: 'other' }],
   ['write', 'sys/mounts/kv/tune', { max_lease_ttl: '1h' }],
 ];
@@ -43,6 +45,7 @@ const finalChanges: readonly Change[] = [
     (folder): Change => ['delete', `${folder}/hosts-fleet`],
   ),
   ['delete', 'ca/roles/service-job'],
+  ['write', 'sys/hosts/groups/fleet/remove', { name: 'one' }],
   ['delete', 'identity/group/name/team'],
   ['write', 'sys/mounts/kv/tune', { options: { version: '2' } }],
   ['write', 'auth/spiffe/role/service-web', { token_policies: [] }],
@@ -158,6 +161,7 @@ async function repair(world: World, deliveries: Deliveries): Promise<void> {
     }
     requireOk(await call(...deny('nothing')));
     await write('auth/spiffe/config', { audience: 'lockstep' });
+    await write(hostEntity, { disabled: false });
     for (const path of ['kv/used', 'kv/idle']) await write(path, { value: path });
     for (const deliver of Object.values(deliveries)) await deliver();
   });

@@ -2,6 +2,7 @@ import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { HostInvitation } from '@lockstep/contract/service-reports';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { Command } from 'commander';
+import { addImpactOptions, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { decodeReport } from '../access/read-report.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
@@ -11,7 +12,7 @@ import { formatJson, formatPrintable } from '../output.ts';
 import { listHosts } from '../services/requests.ts';
 import { defaultPort, isSameAddress } from '../token-source.ts';
 
-interface HostOptions {
+interface HostOptions extends ImpactOptions {
   readonly group?: string;
   readonly hostAddress?: readonly string[];
 }
@@ -44,7 +45,7 @@ export function buildHostCommand(connect: SessionFactory): Command {
   return command('host', 'invite, list and remove the machines that run services', [])
     .addCommand(invite)
     .addCommand(list)
-    .addCommand(remove);
+    .addCommand(addImpactOptions(remove));
 }
 
 async function inviteHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
@@ -106,15 +107,14 @@ async function printHosts({ api, format, terminal }: CommandSession, { group = '
   if (errors.length > 0) terminal.print(`\n${formatRows(['Host', 'Service', 'Last error'], errors)}`);
 }
 
-async function removeHost(
-  { api, format, terminal }: CommandSession,
-  name: string,
-  options: HostOptions,
-): Promise<void> {
+async function removeHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
+  const { api, format, terminal } = session;
   const group = options.group ?? (await listHosts(api.forLookup(), { name })).find((host) => host.name === name)?.group;
   if (group === undefined)
     throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
-  const { data } = await api.call('write', getGroupPath({ group }, 'remove'), { name });
+  const [path, fields] = [getGroupPath({ group }, 'remove'), { name }];
+  if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
+  const { data } = await api.call('write', path, fields);
   terminal.print(
     format === 'json'
       ? formatJson(data)

@@ -52,7 +52,7 @@ export interface AccessEdge {
   readonly request?: EdgeRequest;
   /** The ID of the group to which the request's sender must belong, unless it has `sudo`. */
   readonly ownerId?: string;
-  /** The entity of the resulting token, if the request determines it. */
+  /** The entity of the resulting token, if the request determines it, or that of the host `to`. */
   readonly entityId?: string | undefined;
 }
 

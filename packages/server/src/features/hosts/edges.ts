@@ -2,6 +2,7 @@ import { findHostEntityId, hostPrefix, readHost } from '@lockstep/auth/identity/
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { EdgeSupplier } from '../../request/access-edges.ts';
 import { getScanState } from '../inventory/credentials.ts';
+import { scanGroupHosts } from './read-hosts.ts';
 import { hasSecretId } from './secret-ids.ts';
 
 /** Leads from each host to its entity and its group. A host depends on that entity, and on its secret ID. */
@@ -19,6 +20,21 @@ export const hostEdges: EdgeSupplier = {
       yield { kind: 'depends-on', from, to: entity };
       yield { kind: 'depends-on', from, to: { kind: 'secret-id', scope, name: host.secretIdAccessor } };
       yield { kind: 'member-of', from, to: { kind: 'host-group', scope, name: host.group } };
+    }
+  },
+};
+
+/** Leads from a host group to each host that runs its services. The group needs only one, so its list of dependencies omits these. */
+export const workingHostEdges: EdgeSupplier = {
+  kinds: ['depends-on'],
+  async *listFrom({ runtime, requester, pace }, from) {
+    if (from.kind !== 'host-group') return;
+    const call = { namespace: from.scope, now: ('job' in requester ? requester.job : requester).now };
+    for await (const { name, state, entity_id: entityId } of scanGroupHosts(runtime, call, from.name)) {
+      await pace();
+      const condition = state === 'silent' ? 'the host still runs' : undefined;
+      if (state === 'enrolled' || state === 'silent')
+        yield { kind: 'depends-on', from, to: { ...from, kind: 'host', name }, entityId, condition };
     }
   },
 };

@@ -4,11 +4,11 @@ import type { OpenGroup } from './group-requests.ts';
 import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
 import { invitationEdges } from '../services/invitation-edges.ts';
-import { hostEdges } from './edges.ts';
+import { hostEdges, workingHostEdges } from './edges.ts';
 
 export const hostsFeature: Feature = {
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  edges: [hostEdges, invitationEdges],
+  edges: [hostEdges, workingHostEdges, invitationEdges],
   routes: ({ runtime, consensus }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
     const store = withHostTimers(runtime, identity, openGroup);

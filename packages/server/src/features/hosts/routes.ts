@@ -74,6 +74,7 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
       route.reviewed({
         operation: 'write',
         path: 'hosts/groups/:group/remove',
+        changes: 'host',
         summary: "End a host's login, and revoke what derives from it",
         fields: hostFields,
         isPriority: true,

@@ -66,7 +66,7 @@ export class AccessGraph implements EdgeContext {
     return edges;
   }
 
-  /** Lists the `depends-on` edges of a namespace. Their suppliers must implement `list`. */
+  /** Lists the `depends-on` edges of a namespace. It omits those of a supplier without `list`. */
   async listDependencies(scope: Scope): Promise<readonly AccessEdge[]> {
     const lists: AccessEdge[][] = [];
     for (const supplier of this.#listSuppliers(['depends-on']))

@@ -33,7 +33,7 @@ export async function listDependents(
     await graph.pace();
     // A service keeps a need that its owner loses.
     if (edge.from.kind === 'group' || search.isRemoved(edge)) continue;
-    const failure = edge.to.kind === 'path' ? await search.findFailure(edge) : undefined;
+    const failure = ['path', 'host-group'].includes(edge.to.kind) ? await search.findFailure(edge) : undefined;
     if (failure !== undefined) add(edge, failure);
     const key = getNodeKey({ ...edge.to, name: findNodeMount(graph, edge.to)?.path ?? edge.to.name });
     if (byTarget.get(key)?.push(edge) === undefined) byTarget.set(key, [edge]);

@@ -20,10 +20,18 @@ export async function reportDependents(
 ): Promise<Page<Dependent>> {
   const found = new PageCollector<Dependent>(context.range, (one) => Number(!one.is_certain));
   const changesAccess = plan.scopes.size + plan.roleChanges.size > 0;
-  for (const scope of changesAccess || plan.paths.size + plan.replaced.size > 0 ? plan.affected.values() : []) {
+  for (const scope of changesAccess || plan.paths.size + plan.replaced.size + plan.removedHosts.size > 0
+    ? plan.affected.values()
+    : []) {
     const graph = new AccessGraph(context.runtime, context.call, context.pace);
     const callers = new Map<string, Caller>();
+    const groups = new Map<string, Promise<Failure | undefined>>();
     const findFailure = async (edge: AccessEdge): Promise<Failure | undefined> => {
+      if (edge.to.kind === 'host-group') {
+        if (!groups.has(edge.to.name))
+          groups.set(edge.to.name, findLostHosts({ ...context, graph }, plan, judge, edge.to));
+        return await groups.get(edge.to.name);
+      }
       const {
         from,
         to: { name: path },
@@ -45,6 +53,57 @@ export async function reportDependents(
     }
   }
   return found.toPage();
+}
+
+/** Returns a failure if the changes remove or deny each host that runs the services of a group. */
+async function findLostHosts(
+  context: ReportContext,
+  { removedHosts, scopes }: Plan,
+  judge: DependencyJudge,
+  group: AccessNode,
+): Promise<Failure | undefined> {
+  const [{ graph }, { scope }] = [context, group];
+  if (removedHosts.size + scopes.size === 0) return undefined;
+  const edges = await graph.listEdges('from', group, ['depends-on']);
+  const requests = edges.filter(({ capability }) => capability !== undefined);
+  const needs = new Map(
+    requests.map(({ to, capability }) => [`${capability} ${to.name}`, { path: to.name, capability }]),
+  );
+  const caller = await buildCaller(context, graph, group);
+  const findLoss = async ({ to: host, entityId = '' }: AccessEdge): Promise<Failure | undefined> => {
+    const change = removedHosts.get(getNodeKey(host));
+    if (change !== undefined) return { is_certain: true, reason: 'it is removed', change };
+    for (const { path, capability } of needs.values()) {
+      await context.pace();
+      const use = capability && {
+        ...declaredUse,
+        caller: { ...caller, entityId },
+        scope,
+        path,
+        aclPath: path,
+        capability,
+      };
+      const failure = use && (await judge(use));
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  };
+  const failures: Failure[] = [];
+  let hasSilentHost = false;
+  for (const host of edges.filter(({ to }) => to.kind === 'host')) {
+    const failure = await findLoss(host);
+    if (failure !== undefined) failures.push(failure);
+    else if (host.condition === undefined) return undefined;
+    else hasSilentHost = true;
+  }
+  if (failures.length === 0) return undefined;
+  const last = failures.reduce((a, b) => (b.change > a.change ? b : a));
+  const isCertain = !hasSilentHost && failures.every((one) => one.is_certain);
+  return {
+    ...last,
+    is_certain: isCertain,
+    reason: `the host group loses its last working host, because ${last.reason}`,
+  };
 }
 
 function isRemoved(context: ReportContext, { dropped, removed }: Plan, { from, to }: AccessEdge): boolean {

@@ -36,6 +36,8 @@ export interface Plan extends Simulation {
   readonly dropped: Map<string, readonly string[]>;
   /** The effects on whole mounts and namespaces, by ID. */
   readonly removed: Map<string, Effect>;
+  /** The index of the change that removes a host, by the host's key in the graph. */
+  readonly removedHosts: Map<string, number>;
   /** The effects on the consumers of an engine's objects. A folder has those of the objects below it. */
   readonly objects: Map<string, Effect>;
   /** The data of the secrets that are replaced. Only the names of the fields are known. */

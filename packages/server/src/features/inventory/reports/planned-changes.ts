@@ -1,6 +1,7 @@
 // Translates proposed requests to their effects. Policies and identities are changed by their real handlers, in an overlay. Other
 // handlers may call external systems or need secret fields, so their effects are derived from the declarations of their routes.
 import { isDeepStrictEqual } from 'node:util';
+import { readHost } from '@lockstep/auth/identity/hosts/records';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import { listField, parseBoolean } from '@lockstep/contract/fields';
 import type { RouteDeclaration } from '@lockstep/contract/inventory';
@@ -35,6 +36,7 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
     created: new Set(),
     scopes: new Map(),
     removed: new Map(),
+    removedHosts: new Map(),
     affected: new Map(),
     dropped: new Map(),
     objects: new Map(),
@@ -94,12 +96,20 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   if (changes === 'service') return simulateServiceChange(context, plan, change, parameters['name'] ?? '');
   const { storedPath } = canonicalizeRequestTarget({ operation, path }, mount.view.path, found.match);
   const routed = { ...change, path: storedPath, mount, match: found.match };
+  if (changes === 'host') return addHostRemoval(context, plan, routed);
   if (changes !== undefined) return await addMountChange(context, plan, routed);
   if (path.startsWith('sys/')) throwUnevaluated(unknownEffect);
   if (path.startsWith('auth/')) await addLoginChange(context, plan, routed);
   else if (mount.engine.inventory?.secrets === undefined) await addObjectChange(context, plan, routed);
   else addSecretChange(context, plan, routed);
   if (hasUndeclaredRoute(mount)) throwUnevaluated(undeclaredRoutes);
+}
+
+function addHostRemoval({ runtime }: ReportContext, plan: Plan, { scope, match, fields, index }: RoutedChange): void {
+  const name = typeof fields['name'] === 'string' ? fields['name'] : '';
+  if (readHost(runtime.state(scope.mounts.identity), name)?.group !== match.parameters['group'])
+    throwUnevaluated('the host group has no such host');
+  plan.removedHosts.set(getNodeKey({ kind: 'host', scope, name }), index);
 }
 
 /** Fields that set lifetimes or descriptions, and so deny no request. */
