@@ -11,6 +11,10 @@ export interface EngineEdges {
   readonly trustSettings?: readonly EdgeRequest[];
   /** Lists the requests, other than a write of the role, that lead to a token of a role or user. */
   readonly listRoleRequests?: (name: string, role: JsonObject) => readonly EdgeRequest[];
+  /** Lists the requests with which a client can make a login have this alias, if `trustSettings` lacks them. */
+  readonly listAliasRequests?: (alias: string) => readonly EdgeRequest[];
+  /** The requests that decide the metadata of aliases, if `trustSettings` lacks them. */
+  readonly metadataSettings?: readonly EdgeRequest[];
   /** Returns a function that describes the signed credentials which a role accepts. */
   readonly findTrust?: (call: Call) => Promise<(role: string) => Trust>;
   /** Lists the signed credentials that the mount issues. */
@@ -34,6 +38,8 @@ export interface EdgeRequest {
   /** True if the request needs no token, so that its senders are unknown. */
   readonly isPublic?: boolean;
   readonly needsSudo?: boolean;
+  /** True if the path's object need not exist, so that `create` suffices. */
+  readonly mayCreate?: boolean;
   /** The request must be able to set one of these fields. */
   readonly fields?: readonly string[];
 }
@@ -44,16 +50,23 @@ export interface Trust {
   readonly signers: readonly string[];
   /** With the wildcards of a policy. Undefined if the names are not known. */
   readonly spiffeIds?: readonly string[];
-  /** True if the login's keys may belong to a transit mount. */
+  /** True if the login's keys may belong to a transit mount. An issuance sets it for all logins that accept it. */
   readonly hasStaticKeys?: boolean;
+  /** True if a signer is a CA, and so may have certified other keys. It applies only with `hasStaticKeys`. */
+  readonly hasCa?: boolean;
 }
 
-export interface Issuance extends Omit<Trust, 'hasStaticKeys'> {
+export interface Issuance extends Omit<Trust, 'hasCa'> {
   readonly requests: readonly EdgeRequest[];
 }
 
 /** The signer of a key that derives an Ed25519 key from each context. Any listed Ed25519 key may be one of those. */
 export const derivedKeySigner = 'derived:ed25519';
+
+/** Identifies the keys of a namespace whose CA is not known. A certificate need not be stored, so any CA may have certified them. */
+export function identifyUnknownCa(namespaceId: string): string {
+  return `unknown-ca:${namespaceId}`;
+}
 
 /** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */
 export function identifyJwk({ n, x }: { readonly n?: string; readonly x?: string }): string {
@@ -83,6 +96,12 @@ export function identifyFederation({ namespace }: Call, mountPath: string, trust
 /** Reduces the URL of an issuer or its keys to the API path of the issuer. A cluster can have any host name. */
 export function identifyIssuerUrl(url: string): string {
   return `url:${url.replace(/^.*?\/v1\//, '').replace(/\/(?:\.well-known\/.*|provider\/.*|trust_bundle\/.*)?$/, '')}`;
+}
+
+/** Declares a write of roles that decides the alias of their logins. */
+export function declareAliasSetting(path: string, ...fields: readonly string[]): EdgeRequest {
+  const condition = 'it can log in with the new settings';
+  return { kind: 'can-redefine', path, action: 'choose the alias of', condition, fields };
 }
 
 /** Declares the path at which an auth method's identity provider is configured. */

@@ -68,6 +68,7 @@ async function listIssuances(call: Call): Promise<readonly Issuance[]> {
     const domain = key.slice(federationPrefix.length);
     issuances.push({
       signers: [identifyFederation(call, call.mount.path, domain)],
+      hasStaticKeys: true,
       requests: [{ kind: 'can-redefine', path: `federation/${domain}`, action: 'replace the trust bundle of' }],
     });
   }

@@ -1,4 +1,5 @@
 import { createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import type {
   AccessChain,
   ImpactReport,
@@ -10,9 +11,18 @@ import { mountableEngines } from '@lockstep/server/apply/mount-engines';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { Client, createCsr } from '../containment/fleet.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, readCheck } from '../services/diagnosis.fixture.ts';
-import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from '../services/team.fixture.ts';
+import {
+  createTeam,
+  jobIssuerConfig,
+  logInOnHost,
+  logInWithJwt,
+  manageServices,
+  prepareNamespace,
+  rule,
+} from '../services/team.fixture.ts';
 
 const secret = 'secret/data/shop/orders';
 const definition = {
@@ -28,7 +38,7 @@ let owner: Session;
 let groups = 0;
 
 beforeAll(async () => {
-  node = await startTestNode();
+  node = await startTestNode({ hasTls: true });
   root = new Session(node, node.rootToken);
   admin = await root.createTenant('shop');
   await prepareNamespace(admin);
@@ -250,6 +260,19 @@ describe('trust', () => {
     return findChain(report, name);
   }
 
+  async function followFields(tenant: Session, path: string, field: string): Promise<string | undefined> {
+    const name = await createGroup(tenant, rule(path, 'update', `allowed_parameters = { ${field} = [] }`));
+    return findChain(await reportPath(tenant, 'kv/secret'), name);
+  }
+
+  async function readAfterLogin(
+    tenant: Session,
+    path: string,
+    body: { readonly [name: string]: string },
+  ): Promise<void> {
+    await tenant.as(await tenant.as('').writeFor('auth.client_token', path, body)).send('GET', 'kv/secret');
+  }
+
   test("leads from an auth method's settings to its external groups", async () => {
     const tenant = await createTenant('jwt');
     await tenant.write('auth/jwt/role/app', { ...jwtRole, groups_claim: 'groups' });
@@ -378,6 +401,301 @@ describe('trust', () => {
     expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
   });
 
+  test('leads from a transit key to a login that trusts it through a federation', async () => {
+    const tenant = await createTenant('spiffe', 'spiffe', 'transit');
+    await tenant.write('spiffe/config', domain);
+    for (const name of ['jwt', 'other']) await tenant.write(`transit/keys/${name}`, { type: 'ecdsa-p256' });
+    const key = createPublicKey(String(await tenant.read('data.keys.1.public_key', 'transit/keys/jwt')));
+    const bundle = JSON.stringify({ keys: [{ ...key.export({ format: 'jwk' }), use: 'jwt-svid', kid: 'a' }] });
+    await tenant.write('spiffe/federation/other.org', { profile: 'static', bundle });
+    const config = { trust_domain: 'other.org', profile: 'local', mount: 'spiffe', audience: 'a' };
+    await tenant.write('auth/spiffe/config', config);
+    await tenant.write('auth/spiffe/role/app', { ...reader, workload_id_patterns: 'app' });
+    const claims = { sub: 'spiffe://other.org/app', aud: 'a', exp: Math.floor(Date.now() / 1000) + 300 };
+    const signed = [{ alg: 'ES256', kid: 'a' }, claims]
+      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+      .join('.');
+    const signer = await tenant.grant('signer', rule('transit/sign/jwt', 'update'));
+    const input = { input: btoa(signed), marshaling_algorithm: 'jws' };
+    const signature = (await signer.writeFor('data.signature', 'transit/sign/jwt', input)).split(':').at(-1);
+    await readAfterLogin(tenant, 'auth/spiffe/login', { jwt: `${signed}.${signature}` });
+    expect(await follow(tenant, 'transit/sign/jwt')).toBe('sign a credential for app?');
+    expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
+  });
+
+  /** Creates a tenant whose cert role trusts the root of its PKI mount. */
+  async function createCaTenant(): Promise<Session> {
+    const tenant = await createTenant('cert', 'pki', 'transit');
+    const certificate = await tenant.writeFor('data.certificate', 'pki/root/generate/internal', ca);
+    await tenant.write('auth/cert/certs/app', { ...reader, certificate });
+    return tenant;
+  }
+
+  async function readWithCertificate({ namespace }: Session, cert: string, key: string): Promise<void> {
+    await (await new Client({ node, namespace, cert, key }).obtain('auth/cert/login')).ask('kv/secret');
+  }
+
+  /** Obtains a certificate for the transit key `held`, reads the secret with that key, and returns the certificate. */
+  async function certifyKey(tenant: Session, holder: Session, path: string): Promise<string> {
+    await holder.write('transit/keys/held', { type: 'ecdsa-p256', exportable: true });
+    const csr = await holder.writeFor('data.csr', 'transit/keys/held/csr', { csr: createCsr('held') });
+    const cert = await tenant.writeFor('data.certificate', path, { csr, common_name: 'held', ttl: '1h' });
+    await readWithCertificate(
+      tenant,
+      cert,
+      String(await holder.read('data.keys.1', 'transit/export/signing-key/held')),
+    );
+    return cert;
+  }
+
+  test.each(['sign-verbatim', 'root/sign-intermediate'])(
+    'leads from a transit key with a certificate from %s, which transit does not store',
+    async (path) => {
+      const tenant = await createCaTenant();
+      await certifyKey(tenant, tenant, `pki/${path}`);
+      await tenant.write('transit/keys/aes');
+      expect(await follow(tenant, 'transit/sign/held')).toBe('sign a credential for app?');
+      expect(await follow(tenant, 'transit/export/signing-key/held')).toBe('export a signing key for app?');
+      expect(await follow(tenant, 'transit/export/encryption-key/aes')).toBeUndefined();
+      for (let count = 0; count < 10; count++) await tenant.write(`transit/keys/${count}`, { type: 'ed25519' });
+      expect(await follow(tenant, 'transit/sign/held')).toBe('sign a credential for app?');
+    },
+  );
+
+  test("leads from another tenant's transit key only with its stored certificate", async () => {
+    const [tenant, other] = [await createCaTenant(), await createTenant('jwt', 'transit')];
+    await other.write('transit/keys/held/set-certificate', {
+      certificate_chain: await certifyKey(tenant, other, 'pki/sign-verbatim'),
+    });
+    await other.write('transit/keys/other', { type: 'ecdsa-p256' });
+    const names = [];
+    for (const key of ['held', 'other']) names.push(await createGroup(other, rule(`transit/sign/${key}`, 'update')));
+    const report = await reportPath(root.in(tenant.namespace), 'kv/secret');
+    expect(names.map((name) => findChain(report, name))).toEqual(['sign a credential for app?', undefined]);
+  });
+
+  test("does not lead from a transit key to a login that trusts only a SPIFFE mount's own keys", async () => {
+    const tenant = await root.createTenant(`trust-${++groups}`);
+    await prepareNamespace(tenant);
+    await tenant.write('sys/policies/acl/reader', { policy: rule('kv/secret', 'read') });
+    await tenant.write('auth/spiffe/role/app', { ...reader, workload_id_patterns: 'app' });
+    await tenant.write('sys/mounts/transit', { type: 'transit' });
+    await tenant.write('transit/keys/own', { type: 'ecdsa-p256' });
+    expect(await follow(tenant, 'transit/sign/own')).toBeUndefined();
+  });
+
+  test('leads from an intermediate CA whose mount lacks the chain to the trusted root', async () => {
+    const tenant = await createCaTenant();
+    const chain: string[] = [];
+    for (const [parent, mount, ttl] of [
+      ['pki', 'middle', '600h'],
+      ['middle', 'last', '500h'],
+    ]) {
+      const names = { ...ca, common_name: mount, ttl };
+      await tenant.write(`sys/mounts/${mount}`, { type: 'pki' });
+      const csr = await tenant.writeFor('data.csr', `${mount}/intermediate/generate/internal`, names);
+      chain.unshift(await tenant.writeFor('data.certificate', `${parent}/root/sign-intermediate`, { ...names, csr }));
+      await tenant.write(`${mount}/intermediate/set-signed`, { certificate: chain[0] });
+    }
+    await tenant.write('last/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const leaf = Object((await tenant.write('last/issue/web', { common_name: 'web' }))['data']);
+    await readWithCertificate(tenant, [leaf.certificate, ...chain].join('\n'), leaf.private_key);
+    expect(await follow(tenant, 'last/issue/web')).toBe('issue a certificate for app?');
+  });
+
+  test('leads from the administrators of another tenant whose CA a login trusts', async () => {
+    const [tenant, other] = [await createTenant('cert'), await createTenant('jwt', 'pki')];
+    const certificate = await other.writeFor('data.certificate', 'pki/root/generate/internal', ca);
+    await tenant.write('auth/cert/certs/app', { ...reader, certificate });
+    await other.write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const policy = rule('sys/policies/acl/*', 'update');
+    const [name, writer] = [await createGroup(other, policy), await other.grant('writer', policy)];
+    await writer.write('sys/policies/acl/writer', { policy: rule('pki/issue/web', 'update') });
+    const leaf = Object((await writer.write('pki/issue/web', { common_name: 'web' }))['data']);
+    await readWithCertificate(tenant, leaf.certificate, leaf.private_key);
+    expect(findChain(await reportPath(root.in(tenant.namespace), 'kv/secret'), name)).toBe(
+      'write a policy? > issue a certificate for app?',
+    );
+  });
+
+  describe('an entity that has not logged in', () => {
+    const password = 'long-password';
+    const readAccessor = async (tenant: Session, method: string): Promise<string> =>
+      String(await tenant.read('data.accessor', `sys/auth/${method}`));
+
+    async function addAlias(tenant: Session, method: string, name: string): Promise<void> {
+      const canonical_id = await tenant.read('data.id', 'identity/entity/name/early');
+      const mount_accessor = await readAccessor(tenant, method);
+      await tenant.write('identity/entity-alias', { name, canonical_id, mount_accessor });
+    }
+
+    /** The policy `own` has the rule. The token role `secret` allows reading the secret. */
+    async function createTemplateTenant(method: string, path: string): Promise<Session> {
+      const tenant = await createTenant(method);
+      const policy = rule(
+        path.replace('ALIAS', `identity.entity.aliases.${await readAccessor(tenant, method)}`),
+        'read update',
+      );
+      await tenant.write('sys/policies/acl/own', { policy });
+      await tenant.write('auth/token/roles/secret', { allowed_policies: 'reader', orphan: true });
+      if (method !== 'jwt') return tenant;
+      await tenant.write('auth/jwt/config', jobIssuerConfig);
+      const claims = { bound_audiences: 'lockstep', claim_mappings: { team: 'team' }, groups_claim: 'groups' };
+      await tenant.write('auth/jwt/role/app', { ...jwtRole, ...claims });
+      return tenant;
+    }
+
+    async function readSecret(session: Session, folder: string): Promise<void> {
+      await (folder === 'kv'
+        ? session
+        : session.as(await session.writeFor('auth.client_token', `${folder}/secret`))
+      ).send('GET', 'kv/secret');
+    }
+
+    /** Returns the conditions of the entity's own access, or else its chain. */
+    async function findAccess(tenant: Session): Promise<string | undefined> {
+      const report = await reportPath(tenant, 'kv/secret');
+      expect(report.are_chains_complete).toBe(true);
+      const own = report.can.items.find(({ principal }) => principal.name === 'early');
+      return own?.conditions.join() ?? findChain(report, 'early');
+    }
+
+    describe.each([
+      ['kv', 'template'],
+      ['auth/token/create', 'create a token with secret?'],
+    ])('and a templated rule below %s', (folder, expected) => {
+      test('counts with the metadata of its first login, and then with the actual value', async () => {
+        const tenant = await createTemplateTenant('jwt', `${folder}/{{ALIAS.metadata.team}}`);
+        await tenant.write('identity/entity/name/early', { policies: 'own' });
+        const withoutAlias = await findAccess(tenant);
+        await addAlias(tenant, 'jwt', 'job');
+        const withAlias = await findAccess(tenant);
+        await readSecret(await logInWithJwt(tenant, 'app', { team: 'secret', groups: [] }), folder);
+        expect([withoutAlias, withAlias]).toEqual([expected, expected]);
+        await logInWithJwt(tenant, 'app', { team: 'other', groups: [] });
+        expect(await findAccess(tenant)).toBeUndefined();
+      });
+
+      test('counts with an external group that its login may add', async () => {
+        const tenant = await createTemplateTenant('jwt', `${folder}/{{identity.groups.names.staff.metadata.team}}`);
+        const group = { name: 'staff', type: 'external', metadata: { team: 'secret' } };
+        await tenant.write('identity/group-alias', {
+          name: 'staff',
+          mount_accessor: await readAccessor(tenant, 'jwt'),
+          canonical_id: await tenant.writeFor('data.id', 'identity/group', group),
+        });
+        await tenant.write('identity/entity/name/early', { policies: 'own' });
+        await addAlias(tenant, 'jwt', 'job');
+        const before = await findAccess(tenant);
+        await readSecret(await logInWithJwt(tenant, 'app', { team: 'a', groups: ['staff'] }), folder);
+        expect(before).toBe(expected);
+      });
+
+      test("counts with its own metadata in its user's policy", async () => {
+        const tenant = await createTemplateTenant('userpass', `${folder}/{{identity.entity.metadata.team}}`);
+        await tenant.write('auth/userpass/users/ann', { password, token_policies: 'own' });
+        await tenant.write('identity/entity/name/early', { metadata: { team: 'other' } });
+        await addAlias(tenant, 'userpass', 'ann');
+        expect(await findAccess(tenant)).toBeUndefined();
+        await tenant.write('identity/entity/name/early', { metadata: { team: 'secret' } });
+        const before = await findAccess(tenant);
+        await readSecret(
+          tenant.as(await tenant.writeFor('auth.client_token', 'auth/userpass/login/ann', { password })),
+          folder,
+        );
+        expect(before).toBe(folder === 'kv' ? 'login' : 'create a token with secret');
+      });
+    });
+
+    test("lends its alias on another mount to a role's template", async () => {
+      const tenant = await createTemplateTenant('userpass', 'auth/token/create/{{ALIAS.name}}');
+      await tenant.write('sys/auth/jwt', { type: 'jwt' });
+      await tenant.write('auth/jwt/config', jobIssuerConfig);
+      await tenant.write('auth/jwt/role/app', { ...jwtRole, bound_audiences: 'lockstep', token_policies: 'own' });
+      await tenant.write('identity/entity/name/early');
+      await addAlias(tenant, 'userpass', 'secret');
+      await addAlias(tenant, 'jwt', 'job');
+      const report = await reportPath(tenant, 'kv/secret');
+      await readSecret(await logInWithJwt(tenant, 'app', {}), 'auth/token/create');
+      expect(findChain(report, 'app')).toBe('create a token with secret?');
+    });
+
+    test('is reached by creating the user of its alias', async () => {
+      const tenant = await createTenant('userpass');
+      await tenant.write('identity/entity/name/early', { policies: 'reader' });
+      await addAlias(tenant, 'userpass', 'ann');
+      const policy = rule('auth/userpass/users/*', 'create', 'allowed_parameters = { password = [], username = [] }');
+      const name = await createGroup(tenant, policy);
+      const report = await reportPath(tenant, 'kv/secret');
+      await (await tenant.grant('creator', policy)).write('auth/userpass/users/ann', { password });
+      await readAfterLogin(tenant, 'auth/userpass/login/ann', { password });
+      expect(findChain(report, name)).toBe('create the user of early?');
+    });
+
+    test('is reached by giving an AppRole the role ID of its alias', async () => {
+      const tenant = await createTenant('approle');
+      await tenant.write('identity/entity/name/early', { policies: 'reader' });
+      await addAlias(tenant, 'approle', 'chosen');
+      await tenant.write('auth/approle/role/app');
+      const chain = await follow(tenant, 'auth/approle/role/app/role-id');
+      await tenant.write('auth/approle/role/app/role-id', { role_id: 'chosen' });
+      const secret_id = await tenant.writeFor('data.secret_id', 'auth/approle/role/app/secret-id');
+      await readAfterLogin(tenant, 'auth/approle/login', { role_id: 'chosen', secret_id });
+      expect(chain).toBe('choose the alias of early?');
+    });
+
+    test("is reached by changing a JWT role's user claim", async () => {
+      const tenant = await createTemplateTenant('jwt', 'kv/other');
+      await tenant.write('identity/entity/name/early', { policies: 'reader' });
+      await addAlias(tenant, 'jwt', 'chosen');
+      const chain = await followFields(tenant, 'auth/jwt/role/app', 'user_claim');
+      await tenant.write('auth/jwt/role/app', { role_type: 'jwt', user_claim: 'team' });
+      await readSecret(await logInWithJwt(tenant, 'app', { team: 'chosen', groups: [] }), 'kv');
+      expect(chain).toBe('choose the alias of early?');
+    });
+
+    test("lends its metadata to the policies of a token role's client", async () => {
+      const tenant = await createTemplateTenant('userpass', 'kv/{{identity.entity.metadata.team}}');
+      await tenant.write('identity/entity/name/early', { metadata: { team: 'secret' } });
+      await addAlias(tenant, 'token', 'chosen');
+      await tenant.write('auth/token/roles/alias', { allowed_entity_aliases: '*' });
+      const name = await createGroup(tenant, rule('auth/token/create/alias', 'update'));
+      const client = await tenant.createToken({ policies: [name, 'own'] });
+      const report = await reportPath(tenant, 'kv/secret');
+      await readSecret(
+        tenant.as(await client.writeFor('auth.client_token', 'auth/token/create/alias', { entity_alias: 'chosen' })),
+        'kv',
+      );
+      expect(findChain(report, name)).toBe('set a value of a policy template?');
+    });
+
+    test("gets a group's value from whoever adds members", async () => {
+      const tenant = await createTemplateTenant('jwt', 'kv/{{identity.groups.names.staff.metadata.team}}');
+      await tenant.write('identity/group/name/staff', { metadata: { team: 'secret' } });
+      const id = await tenant.writeFor('data.id', 'identity/entity/name/early', { policies: 'own' });
+      await addAlias(tenant, 'jwt', 'job');
+      const chain = await followFields(tenant, 'identity/group/name/staff', 'member_entity_ids');
+      await tenant.write('identity/group/name/staff', { member_entity_ids: id });
+      await readSecret(await logInWithJwt(tenant, 'app', { team: 'a', groups: [] }), 'kv');
+      expect(chain).toBe('set a value of a policy template?');
+    });
+
+    test('gets new metadata from whoever changes the claim mappings or the trusted keys', async () => {
+      const tenant = await createTemplateTenant('jwt', 'kv/{{ALIAS.metadata.team}}');
+      await tenant.write('identity/entity/name/early', { policies: 'own' });
+      await addAlias(tenant, 'jwt', 'job');
+      const claims = { team: 'other', chosen: 'secret', groups: [] };
+      await logInWithJwt(tenant, 'app', claims);
+      const chains = [
+        await followFields(tenant, 'auth/jwt/role/app', 'claim_mappings'),
+        await follow(tenant, 'auth/jwt/config'),
+      ];
+      await tenant.write('auth/jwt/role/app', { role_type: 'jwt', claim_mappings: { chosen: 'team' } });
+      await readSecret(await logInWithJwt(tenant, 'app', claims), 'kv');
+      expect(chains).toEqual(['set a value of a policy template?', 'set a value of a policy template?']);
+    });
+  });
+
   test('drops a denial through a token role without policy lists, in both reports', async () => {
     const tenant = await createTenant('jwt');
     await tenant.write('auth/token/roles/plain');
@@ -401,15 +719,15 @@ describe('trust', () => {
 
   async function createAcmeAccount(directory: string): Promise<void> {
     const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const url = `${directory}/new-account`;
-    const nonce = (await fetch(`${directory}/new-nonce`)).headers.get('replay-nonce');
+    const url = `${node.http}/v1/${directory}/new-account`;
+    const client = new Client({ node, token: '', headers: { 'content-type': 'application/jose+json' } });
+    const nonce = (await client.send(`${directory}/new-nonce`)).headers['replay-nonce'];
     const [header, payload] = [{ alg: 'ES256', jwk: publicKey.export({ format: 'jwk' }), nonce, url }, {}].map((part) =>
       Buffer.from(JSON.stringify(part)).toString('base64url'),
     );
     const signature = sign('sha256', Buffer.from(`${header}.${payload}`), { key, dsaEncoding: 'ieee-p1363' });
     const body = JSON.stringify({ protected: header, payload, signature: signature.toString('base64url') });
-    const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/jose+json' }, body });
-    expect(await response.json()).toMatchObject({ status: 'valid' });
+    expect(await client.ask(`${directory}/new-account`, Buffer.from(body), 'status')).toBe('valid');
   }
 
   test('does not know the clients of ACME without account binding', async () => {
@@ -421,7 +739,7 @@ describe('trust', () => {
     expect(await follow(tenant, 'pki/acme/new-eab')).toBe('issue a certificate for app?');
     await tenant.write('pki/config/acme', { eab_policy: 'not-required' });
     await expectPublic(tenant, 'pki/acme/new-order');
-    await createAcmeAccount(`${node.http}/v1/${tenant.namespace}pki/acme`);
+    await createAcmeAccount(`${tenant.namespace}pki/acme`);
     await tenant.write('pki/config/acme', { eab_policy: 'new-account-required' });
     await expectPublic(tenant, 'pki/acme/new-order');
     await tenant.write('pki/config/acme', { eab_policy: 'always-required' });
@@ -436,7 +754,10 @@ describe('trust', () => {
 
   test('leads from identity tokens to a login with the URL of their keys', async () => {
     await root.write('sys/auth/url', { type: 'jwt' });
-    await root.write('auth/url/config', { jwks_url: `${node.http}/v1/shop/identity/oidc/.well-known/keys` });
+    await root.write('auth/url/config', {
+      jwks_url: `${node.http}/v1/shop/identity/oidc/.well-known/keys`,
+      jwks_ca_pem: readFileSync(node.caFile, 'utf8'),
+    });
     await root.write('sys/policies/acl/url', { policy: rule('shop/kv/url', 'read') });
     await root.write('auth/url/role/app', { ...jwtRole, token_policies: 'url' });
     const name = await createGroup(admin, rule('identity/oidc/token/own', 'read'));

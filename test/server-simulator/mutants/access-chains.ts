@@ -28,6 +28,14 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/reports/chain-steps.ts', from: "if (kind === 'token-role' &&", to: 'if (false &&' }],
   },
   {
+    name: 'graph-omits-first-logins',
+    invariant: 'who-can/missing',
+    workloads: ['access-chains'],
+    patches: [
+      { module: '/reports/login-templates.ts', from: 'return isOpen ? chosenValue : part;', to: 'return part;' },
+    ],
+  },
+  {
     name: 'graph-ignores-reserved-roles',
     invariant: 'who-can/false-chain',
     workloads: ['access-chains'],

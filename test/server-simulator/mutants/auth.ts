@@ -19,7 +19,7 @@ const rows: readonly Row[] = [
   ['jwt-audience-ignored', 'logins', 'wrongly-allowed/jwt/aud', '/jwt/log-in.ts', 'requireAudience(claims, role.boundAudiences);', ''],
   ['passcode-works-twice', 'logins', 'wrongly-allowed/mfa', '/check-passcodes.ts', 'isUsed && !attempt.isRetry', 'false'],
   ['nested-groups-ignored', 'identity', 'wrongly-denied', '/read-identity.ts', 'pending.push(parent.id);', ''],
-  ['report-adds-templates', 'identity', 'access-report/adds', '/who-can.ts', 'hasIdentity ? []', 'false ? []'],
+  ['report-adds-templates', 'identity', 'access-report/adds', '/who-can.ts', 'const hasIdentity =', 'const hasIdentity = false &&'],
   ['oidc-rotation-keeps-key', 'oidc-keys', 'oidc-key-stops-rotating', '/oidc/signing-keys.ts', 'all || version === signing', 'all'],
   ['retired-key-unpublished', 'oidc-keys', 'jwt/key-not-published', '/oidc/signing-keys.ts', 'verificationSeconds * 1000', '0'],
   ['oidc-code-works-twice', 'oidc-provider', 'wrongly-allowed/oidc-code/used-up', '/token-route.ts', 'if (isRedeemed(grant))', 'if (false)'],

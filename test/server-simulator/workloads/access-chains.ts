@@ -35,6 +35,7 @@ export const workload: Workload = {
       await (count % 3 === 2
         ? checkAdvice(world, member, random)
         : checkChains(world, await createRoles(world, random)));
+      if (count % 3 === 1) await checkFirstLogin(world, random);
     };
     return {
       check,
@@ -122,6 +123,28 @@ async function checkChains(world: World, tokens: ReadonlyMap<string, string>): P
         world.fail('who-can/false-chain', steps.map(({ path }) => path).join(' > '));
     }
   }
+}
+
+/** The entity exists before its first login, and a template of its own or of its role has a value of the entity or that login. */
+async function checkFirstLogin(world: World, random: SeededRandom): Promise<void> {
+  const { read, write } = world;
+  const { accessor } = (await read<{ accessor: string }>('sys/auth/approle')).data;
+  const [owner, attribute] = random.pick([
+    ['entity', `aliases.${accessor}.metadata.role_name`],
+    ['role', 'metadata.team'],
+  ] as const);
+  await write('sys/policies/acl/early', allowTeam(`kv/{{identity.entity.${attribute}}}`));
+  await write('auth/approle/role/prize', { role_id: 'prize', token_policies: owner === 'role' ? ['early'] : [] });
+  await write('identity/entity/name/early', {
+    metadata: { team: 'prize' },
+    policies: owner === 'role' ? [] : ['early'],
+  });
+  const { id } = (await read<{ id: string }>('identity/entity/name/early')).data;
+  await write('identity/entity-alias', { name: 'prize', canonical_id: id, mount_accessor: accessor });
+  const { can } = (await read<PathReport>('sys/access/path', { path: secret })).data;
+  const isListed = can.items.some(({ principal }) => principal.path.endsWith(id));
+  if (!isListed && (await canRead(world, (await logIn(world, 'prize')).auth.client_token)))
+    world.fail('who-can/missing', id);
 }
 
 const canRead = async ({ call }: World, token: string): Promise<boolean> =>

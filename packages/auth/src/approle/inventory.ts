@@ -3,7 +3,7 @@ import { type EngineInventory, type Exposure, unknownTtl } from '@lockstep/contr
 import { rolePrefix } from '../roles/role-name.ts';
 import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { accessorIndexKey } from './keys.ts';
-import type { EdgeRequest } from '@lockstep/contract/engine-edges';
+import { declareAliasSetting, type EdgeRequest } from '@lockstep/contract/engine-edges';
 import type { JsonObject } from '@lockstep/contract/json';
 
 /** A role ID is a credential if its role needs no secret ID. */
@@ -15,7 +15,13 @@ export const roleIdExposure: Exposure = {
 };
 
 export const inventory: EngineInventory = {
-  edges: { listRoleRequests },
+  edges: {
+    listRoleRequests,
+    listAliasRequests: () => ['role/+/role-id', 'role/+'].map((path) => declareAliasSetting(path, 'role_id')),
+    metadataSettings: ['secret-id', 'custom-secret-id'].map((name) =>
+      declareAliasSetting(`role/+/${name}`, 'metadata'),
+    ),
+  },
   findRevision: (state, name) => {
     const role = appRoles.find(state, name);
     return hash('sha256', role?.needsSecretId === false ? role.roleId : '', 'base64');

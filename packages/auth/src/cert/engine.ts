@@ -1,6 +1,6 @@
 // Routes of the cert auth method, which authenticates clients by their TLS client certificates.
 import type { X509Certificate } from 'node:crypto';
-import { identifyTrustedKey } from '@lockstep/contract/engine-edges';
+import { declareAliasSetting, identifyTrustedKey } from '@lockstep/contract/engine-edges';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
@@ -30,12 +30,14 @@ export const cert: Engine = defineEngine<CertFact>({
     explainOtherAliases: (_state, alias) =>
       isFingerprint(alias) ? 'a certificate without a name has another alias after each renewal' : undefined,
     edges: {
+      listAliasRequests: () => [declareAliasSetting('certs/+', 'certificate')],
+      metadataSettings: [declareAliasSetting('certs/+', 'certificate', 'allowed_metadata_extensions')],
       findTrust:
         async ({ state }) =>
-        (name) => ({
-          signers: tryParseCertificates(certRoles.find(state, name)?.certificate ?? '').flatMap(listSigners),
-          hasStaticKeys: true,
-        }),
+        (name) => {
+          const trusted = tryParseCertificates(certRoles.find(state, name)?.certificate ?? '');
+          return { signers: trusted.flatMap(listSigners), hasStaticKeys: true, hasCa: trusted.some(({ ca }) => ca) };
+        },
     },
   },
   vaultFields: [aliasMetadataRule],

@@ -1,4 +1,5 @@
 import {
+  declareAliasSetting,
   declareTrustSettings,
   type EngineEdges,
   identifyIssuerUrl,
@@ -9,6 +10,8 @@ import { findConfig } from './config.ts';
 
 export const edges: EngineEdges = {
   trustSettings: declareTrustSettings(),
+  listAliasRequests: () => [declareAliasSetting('role/+', 'user_claim', 'user_claim_json_pointer', 'groups_claim')],
+  metadataSettings: [declareAliasSetting('role/+', 'claim_mappings')],
   findTrust: async (call) => {
     const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
     const signers = [

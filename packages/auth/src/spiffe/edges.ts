@@ -25,6 +25,7 @@ export const edges: EngineEdges = {
     return (role) => ({
       signers,
       hasStaticKeys: !config?.mount,
+      hasCa: (bundle?.roots.length ?? 0) > 0,
       spiffeIds: spiffeRoles.find(call.state, role)?.workloadIdPatterns.map(toId) ?? [],
     });
   },

@@ -1,5 +1,6 @@
 // Routes of the userpass auth method.
 import { hash } from 'node:crypto';
+import { declareAliasSetting } from '@lockstep/contract/engine-edges';
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -33,6 +34,13 @@ export const userpass: Engine = defineEngine<UserpassFact>({
           fields: ['password', 'password_hash'],
         })),
         { ...passwordReset, path: `import/passwords/${name}`, condition: 'the import may replace the password' },
+      ],
+      listAliasRequests: (alias) => [
+        {
+          ...declareAliasSetting(`users/${alias.toLowerCase()}`, 'password', 'password_hash'),
+          action: 'create the user of',
+          mayCreate: true,
+        },
       ],
     },
     findRevision: (state, name) => hash('sha256', users.find(state, name)?.passwordHash ?? '', 'base64'),

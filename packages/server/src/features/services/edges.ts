@@ -60,7 +60,7 @@ export const serviceWriteEdges: EdgeSupplier = {
     yield { ...buildRequestEdge({ kind, path: getServicePath(name), action: 'redefine', condition }, to), ownerId };
     const approval = { kind, action: 'approve a place for', condition: 'the service is then moved to that place' };
     for (const record of new Set([owner, ...listOwnerRecords(reader, scope, owner).map((one) => one.name)]))
-      yield buildRequestEdge({ ...approval, path: getOwnerRecordPath(record) }, to);
+      yield buildRequestEdge({ ...approval, path: getOwnerRecordPath(record), mayCreate: true }, to);
   },
 };
 

@@ -87,9 +87,13 @@ async function* iterateEntityEdges(context: EdgeContext, to: AccessNode): AsyncG
     const roles = (byMount.get(mount.view.id) ?? []).filter(choosesAlias);
     for (const { conditionPath: _, ...request } of roles.flatMap((role) => listRoleRequests(mount, role)))
       yield buildRequestEdge({ ...request, condition }, to, mount.view.path);
-    for (const request of mount.engine.inventory?.edges?.trustSettings ?? [])
-      yield buildRequestEdge(request, to, mount.view.path);
+    yield* listAliasEdges(mount, alias.name, to);
   }
+}
+
+function listAliasEdges({ engine, view }: ResolvedMount, alias: string, to: AccessNode): readonly AccessEdge[] {
+  const { trustSettings = [], listAliasRequests } = engine.inventory?.edges ?? {};
+  return [...trustSettings, ...(listAliasRequests?.(alias) ?? [])].map((one) => buildRequestEdge(one, to, view.path));
 }
 
 /** Returns the roles whose clients choose their alias, by mount ID. */
@@ -107,9 +111,10 @@ async function* iterateGroupEdges(context: EdgeContext, to: AccessNode): AsyncGe
   // The credentials that an auth method accepts name the external groups of their holder.
   const alias = aliasId === '' ? undefined : readAlias(state, aliasId);
   const mount = alias && (await context.readOnce(readMounts, to.scope)).get(alias.mountAccessor);
-  if (mount !== undefined) yield* iterateTrustEdges(context, mount, '', to);
-  for (const setting of mount?.engine.inventory?.edges?.trustSettings ?? [])
-    yield buildRequestEdge(setting, to, mount?.view.path);
+  if (alias !== undefined && mount !== undefined) {
+    yield* iterateTrustEdges(context, mount, '', to);
+    yield* listAliasEdges(mount, alias.name, to);
+  }
   const request = {
     kind: 'can-redefine',
     action: 'add members to',

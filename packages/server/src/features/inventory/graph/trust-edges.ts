@@ -1,7 +1,7 @@
 // Matches the certificates, SVIDs and identity tokens that mounts issue with the logins that accept them, in any namespace.
 import { findAliasByName } from '@lockstep/auth/identity/read-identity';
 import type { MountView } from '@lockstep/contract/engine';
-import type { Issuance, Trust } from '@lockstep/contract/engine-edges';
+import { identifyUnknownCa, type Issuance, type Trust } from '@lockstep/contract/engine-edges';
 import { canPatternsOverlap } from '@lockstep/policy/pattern-overlap';
 import { matchesPath, parsePathPattern } from '@lockstep/policy/rule';
 import { getServiceRoleName } from '@lockstep/service/names';
@@ -44,13 +44,7 @@ export async function* iterateTrustEdges(
   const trust = trusts?.get(isAlias ? mount.view.path : login.path);
   if (trust === undefined || trust.signers.length === 0) return;
   const accepted = isAlias && login.startsWith('spiffe://') ? [login] : trust.spiffeIds;
-  const indexes = [
-    ...(await listIssuers(context, to.scope)),
-    ...(trust.hasStaticKeys ? await listSigningKeys(context, to.scope) : []),
-  ];
-  for (const issuer of new Set(
-    trust.signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? [])),
-  )) {
+  for (const issuer of await findIssuers(context, to.scope, trust)) {
     await context.pace();
     const ids = (await selectIds(context, issuer, accepted))?.filter(
       (id) => !isOtherService(context, issuer.scope, id, { mount: mount.view, name: isAlias ? undefined : login.name }),
@@ -65,6 +59,18 @@ export async function* iterateTrustEdges(
       yield { ...buildRequestEdge({ ...request, condition }, to, issuer.mountPath, issuer.scope), entityId };
     }
   }
+}
+
+/** Finds the issuers that share a signer with a login. A key with an unknown CA counts in the login's lineage, and beside its CA. */
+async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<Issuer>> {
+  const select = (indexes: readonly IssuerIndex[], signers: readonly string[]): readonly Issuer[] =>
+    signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? []));
+  const issuers = await listIssuers(context, scope);
+  const known = select(issuers, trust.signers);
+  if (![trust, ...known].some(({ hasStaticKeys }) => hasStaticKeys)) return new Set(known);
+  const namespaces = new Set([...scope.ancestors, scope.id, ...known.map((issuer) => issuer.scope.id)]);
+  const signers = [...trust.signers, ...(trust.hasCa ? [...namespaces].map(identifyUnknownCa) : [])];
+  return new Set(select([...issuers, ...(await listSigningKeys(context, scope))], signers));
 }
 
 async function selectIds(
@@ -124,15 +130,16 @@ async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyM
     );
     if (findTrust === undefined) continue;
     const signers = new Set<string>();
-    let hasStaticKeys = false;
+    let [hasStaticKeys, hasCa] = [false, false];
     for (const { name, path } of byMount.get(view.id) ?? []) {
       await context.pace();
       const trust = findTrust(name);
       trusts.set(path, trust);
       hasStaticKeys ||= trust.hasStaticKeys === true;
+      hasCa ||= trust.hasCa === true;
       for (const signer of trust.signers) signers.add(signer);
     }
-    trusts.set(view.path, { signers: [...signers], hasStaticKeys });
+    trusts.set(view.path, { signers: [...signers], hasStaticKeys, hasCa });
   }
   return trusts;
 }

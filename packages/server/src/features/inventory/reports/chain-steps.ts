@@ -19,7 +19,8 @@ import { type Access, readRoles, resolveAccess, type Subject } from './subjects.
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { listEnclosingTenants, type Scope } from '../../../request/scope.ts';
-import { fitRoleAccess } from './role-templates.ts';
+import { listLoginTemplates } from './login-templates.ts';
+import { fitAccess, fitRoleTemplate, fitTemplate, readSharedMounts } from './role-templates.ts';
 
 /** A visible role, entity, group or namespace, with the requests that lead to it. */
 export interface ChainTarget {
@@ -100,7 +101,7 @@ export async function takeStep(
   const kind = runs ? 'runs' : edge.request.kind;
   const allowed =
     findAllowedRequest(context, sender.access, { ...edge, kind }) ??
-    findTemplatedRequest(context, sender, edge) ??
+    (await findTemplatedRequest(context, sender, edge)) ??
     (await findChildRequest(context, sender, edge));
   if (allowed === undefined) return undefined;
   const entityId = inheritsEntity(target) ? sender.entityId : (edge.entityId ?? target.entityId);
@@ -133,15 +134,32 @@ function isLocked({ runtime }: ReportContext, scope: Scope): boolean {
   );
 }
 
-function findTemplatedRequest(
+async function findTemplatedRequest(
   context: ReportContext,
   { access, role, entityId }: Sender,
   edge: RequestEdge,
-): AllowedRequest | undefined {
-  const isGroup = access.grants[0]?.groups !== undefined;
-  const fitted =
-    (role || isGroup) && entityId === '' ? fitRoleAccess(context, access, role, edge.from.name) : undefined;
-  const allowed = fitted && findAllowedRequest(context, fitted, edge);
+): Promise<AllowedRequest | undefined> {
+  const [home] = access.grants;
+  const isNew = entityId === '' && (role ?? home?.groups) !== undefined;
+  const ofLogin = await listLoginTemplates(context, access, role);
+  if (home === undefined || (!isNew && ofLogin.size === 0)) return undefined;
+  const find = (hasAlias: (accessor: string) => boolean): AllowedRequest | undefined => {
+    const fitted = fitAccess(context, access, edge.from.name, (key, templates, path) => [
+      ...(ofLogin.get(key) ?? []).map((one) => fitTemplate(one, path)),
+      ...(isNew ? templates : [])
+        .filter((one) =>
+          [...one.text.matchAll(/entity\.aliases\.([^.]+)/g)].every(([, accessor = '']) => hasAlias(accessor)),
+        )
+        .flatMap((one) => fitRoleTemplate(one, role, path)),
+    ]);
+    return fitted && findAllowedRequest(context, fitted, edge);
+  };
+  let allowed = find(() => true);
+  // The token of a token role has its creator's entity. A login has another mount's alias only through an existing entity.
+  if (allowed !== undefined && isNew && role !== undefined && role.kind !== 'token-role') {
+    const [own, shared] = [role.mount.accessor, await context.graph.readOnce(readSharedMounts, home.scope)];
+    allowed = find((accessor) => accessor === own || shared.has(`${own} ${accessor}`));
+  }
   return allowed && { ...allowed, conditions: [...allowed.conditions, 'its identity matches the template'] };
 }
 

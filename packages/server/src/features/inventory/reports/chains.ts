@@ -7,7 +7,7 @@ import type {
   PathReport,
 } from '@lockstep/contract/access-reports';
 import { type AccessNode, getNodeKey } from '../../../request/access-edges.ts';
-import type { Scope } from '../../../request/scope.ts';
+import { isWithin, type Scope } from '../../../request/scope.ts';
 import {
   type ChainTarget,
   findLogin,
@@ -190,6 +190,7 @@ class ChainSearch {
     for (const { from } of target.publicEdges) context.graph.unknownPaths.push(from);
     if (goal.node.kind === 'entity') await this.#addRoles(goal, target);
     for (const edge of target.edges) {
+      if (edge.from.scope.id !== goal.node.scope.id) this.#addNamespaces(goal, target, edge);
       const isConditional =
         !isCertain(goal) || (edge.condition !== undefined && edge.request.conditionPath === undefined);
       const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action}`;
@@ -200,6 +201,30 @@ class ChainSearch {
           if (!(isConditional ? this.#reached.has(candidate) : this.#reached.get(candidate)))
             await this.#check(candidate, edge, { goal, target });
     }
+  }
+
+  /** Adds the namespaces whose administrators can allow themselves the request, but do not administer the goal. */
+  #addNamespaces(goal: Goal, { reference }: ChainTarget, { from, request, condition }: RequestEdge): void {
+    const path = from.name.replaceAll(/(?<=\/)\+(?=\/|$)/g, '*');
+    if (!this.#context.visibility.showsPath(from.scope, path)) return;
+    const conditions = [condition ?? [], goal.conditions].flat();
+    const step = {
+      kind: request.kind,
+      action: request.action,
+      namespace: from.scope.path,
+      path,
+      to: reference,
+      conditions,
+    };
+    for (const scope of listLineage(this.#context, from.scope))
+      if (!isWithin(goal.node.scope, scope.id))
+        this.add({
+          node: { kind: 'namespace', scope, name: '' },
+          scope,
+          steps: [step, ...goal.steps],
+          conditions: [],
+          continues: () => true,
+        });
   }
 
   /** Adds the roles whose logins have the goal's entity. */

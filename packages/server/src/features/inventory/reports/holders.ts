@@ -188,6 +188,12 @@ async function addIdentities(context: ReportContext, scope: Scope, add: (candida
   for await (const { id } of iterateEntities(context, scope))
     add({ subject: { scope, entityId: id, policies: [] }, node: { kind: 'entity', scope, name: id }, conditions: [] });
   for (const [entityId, role] of await readHostLogins(context, scope)) addLogin(entityId, role, listRolePolicies(role));
+  // A user or AppRole can have an entity before its first login.
+  for (const role of (await readRoles(context, scope)).all)
+    for (const { to } of await context.graph.listEdges('from', { kind: 'role', scope, name: role.path }, [
+      'logs-in-as',
+    ]))
+      addLogin(to.name, role, listRolePolicies(role));
   for await (const caller of iterateCallers(context, [scope]))
     addLogin(caller.entityId, caller.role, caller.nextPolicies ?? caller.policies);
   for await (const token of iterateTokens(context, scope)) {

@@ -19,6 +19,7 @@ import { type Access, getPolicyKey, iteratePolicyNames } from './subjects.ts';
 import { expandTemplateRule } from '@lockstep/policy/acl';
 import { toTemplateIdentity } from '../../../request/caller-acl.ts';
 import { type Candidate, readCandidates, resolveCandidateAccess } from './holders.ts';
+import { listLoginTemplates } from './login-templates.ts';
 import { buildUserIdentity } from './role-templates.ts';
 import type { TemplateRule } from '@lockstep/policy/compile';
 
@@ -97,9 +98,10 @@ function checkRequest(
   const granted: readonly string[] = getEffectiveCapabilities(acl, target);
   const has = (name: string): boolean => granted.includes(name) || granted.includes('root');
   const route = findTarget(runtime, scope, request.isRead ? 'read' : 'write', path)?.route;
-  // An owner record, or a name that the client chooses, may not exist yet.
+  // A name that the client chooses may not exist yet.
   const mayCreate =
-    /[+*]|^sys\/service-owners\//.test(edge.from.name) && (route?.exists !== undefined || route?.exposes === undefined);
+    (request.mayCreate === true || /[+*]/.test(edge.from.name)) &&
+    (route?.exists !== undefined || route?.exposes === undefined);
   if (!has(request.isRead ? 'read' : 'update') && !(mayCreate && has('create'))) return undefined;
   if (!has('sudo') && (route?.needsSudo || needsSudo(context, access, edge, path))) return undefined;
   const own = grants
@@ -207,12 +209,11 @@ async function indexTemplates(
   let size = 0;
   for (const holder of holders) {
     await context.pace();
-    const layer = resolveCandidateAccess(context, holder, scope)?.grants.find((one) =>
-      key.startsWith(getPolicyKey(one.scope, '')),
-    );
+    const access = resolveCandidateAccess(context, holder, scope);
+    const layer = access?.grants.find((one) => key.startsWith(getPolicyKey(one.scope, '')));
     const role = holder.node?.kind === 'role' ? holder.role : undefined;
     const identity = layer?.identity ? toTemplateIdentity(layer.identity) : role && buildUserIdentity(role);
-    if (layer === undefined || (identity ?? holder.group) === undefined) continue;
+    if (access === undefined || layer === undefined || (identity ?? holder.group) === undefined) continue;
     const policy = readPolicy(
       context.runtime.state(layer.scope.mounts.policy),
       key.slice(getPolicyKey(layer.scope, '').length),
@@ -221,7 +222,9 @@ async function indexTemplates(
       identity !== undefined && (role === undefined || role.kind === 'user')
         ? expandTemplateRule(template, identity)
         : [{ pattern: getTemplateBound(template) }];
-    for (const { pattern } of policy?.templates.flatMap(expand) ?? []) {
+    const ofLogin = (await listLoginTemplates(context, access, role)).get(key) ?? [];
+    const patterns = (policy?.templates ?? []).flatMap(expand).map(({ pattern }) => pattern);
+    for (const pattern of [...patterns, ...ofLogin.map(getTemplateBound)]) {
       if (++size > indexedRulesMax)
         throw new LockstepError('too-large', 'the policies have too many templates to index');
       const folder = layer.scope.path.toLowerCase() + listLiteralFolders(pattern).at(-1);

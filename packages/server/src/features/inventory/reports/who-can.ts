@@ -1,5 +1,6 @@
 import type { AccessCondition, PathGrant, PathReport, ReportedRule } from '@lockstep/contract/access-reports';
 import { rootPolicyName } from '@lockstep/policy/built-in';
+import type { TemplateRule } from '@lockstep/policy/compile';
 import { fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { type AclRequestPath, getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { readPolicy } from '@lockstep/policy/read-policy';
@@ -16,7 +17,8 @@ import {
 import { iterateHolders, type VisibleHolder } from './holders.ts';
 import { rulesPerGrantMax } from './limits.ts';
 import { type Assignment, listAssignments } from './references.ts';
-import { type Access, resolveAccess } from './subjects.ts';
+import { listLoginTemplates, type LoginTemplates } from './login-templates.ts';
+import { type Access, getPolicyKey, resolveAccess } from './subjects.ts';
 import { hasConstraints } from '@lockstep/service/allows-need';
 import { type ChainEnd, findChains } from './chains.ts';
 import { isReserved } from './request-rules.ts';
@@ -42,7 +44,8 @@ export async function findWhoCan(
       policy.isRoot || patterns.some((pattern) => (isFolder(target) ? canMatchUnderPrefix : matchesPath)(pattern, path))
     );
   };
-  for await (const holder of iterateHolders(context, scope, isRelevant)) {
+  for await (const found of iterateHolders(context, scope, isRelevant)) {
+    const holder = { ...found, ofLogin: await listLoginTemplates(context, found.access, undefined) };
     const evaluation = evaluate(context, holder, target);
     ends.push(...(await listChainEnds(context, holder, target, evaluation)));
     if (isRedundant(context, holder, target, evaluation)) continue;
@@ -104,7 +107,11 @@ interface Evaluation {
 
 function evaluate(
   context: ReportContext,
-  { access, principal }: Partial<VisibleHolder> & { readonly access: Access },
+  {
+    access,
+    principal,
+    ofLogin,
+  }: Partial<VisibleHolder> & { readonly access: Access; readonly ofLogin?: LoginTemplates },
   target: AclRequestPath,
 ): Evaluation {
   const allowed = (isFolder(target) ? listSamples(context, access, target.path) : [target])
@@ -115,7 +122,10 @@ function evaluate(
         granted.includes('sudo') || granted.includes('root') || !isReserved(context, access, path.path),
     );
   const hasIdentity = principal?.kind !== 'role' && principal?.kind !== 'group';
-  const templates = hasIdentity ? [] : listFittingTemplates(context, access, target);
+  const templates =
+    hasIdentity && !ofLogin?.size
+      ? []
+      : listFittingTemplates(context, access, target, hasIdentity ? ofLogin : undefined);
   const all = [
     ...allowed.flatMap(({ granted }) => granted),
     ...templates.flatMap(({ rule }) => [...rule.capabilities]),
@@ -132,16 +142,22 @@ function listSamples({ visibility }: ReportContext, access: Access, folder: stri
   return [folder, ...samples.filter((path) => visibility.showsPath(access.scope, path))].map((path) => ({ path }));
 }
 
+/** @param only - Replaces the templates of the policies. */
 export function listFittingTemplates(
   { runtime }: ReportContext,
   access: Access,
   target: AclRequestPath,
+  only?: LoginTemplates,
 ): readonly SourceRule[] {
+  const listTemplates = (scope: Scope, policy: string): readonly TemplateRule[] =>
+    (only
+      ? only.get(getPolicyKey(scope, policy))
+      : readPolicy(runtime.state(scope.mounts.policy), policy)?.templates) ?? [];
   return access.grants.flatMap(({ scope, acl, policies, lacksMfa }) => {
     const path = getLayerPrefix(access, { scope }) + target.path;
     const effective = acl.findEffectiveRule(path);
     return (lacksMfa === true ? [] : policies).flatMap((policy) =>
-      (readPolicy(runtime.state(scope.mounts.policy), policy)?.templates ?? []).flatMap((template) => {
+      listTemplates(scope, policy).flatMap((template) => {
         const pattern = fitTemplateToPath(template, path);
         const isOverridden =
           effective !== undefined && !template.allowsSlashes && comparePatterns(effective.pattern, pattern) > 0;
