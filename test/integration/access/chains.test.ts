@@ -516,6 +516,16 @@ describe('trust', () => {
     expect(findChain(await reportPath(root.in(tenant.namespace), 'kv/secret'), name)).toBe(
       'write a policy? > issue a certificate for app?',
     );
+    const listBecomes = async (session: Session, group: string) => {
+      const { data } = await session.write('sys/access/principal', { name: group, kind: 'group' });
+      return (data as PrincipalReport).can_become.items.map(formatChain);
+    };
+    const issuer = await createGroup(other, rule('pki/issue/web', 'update'));
+    expect.soft(await listBecomes(root.in(other.namespace), issuer)).toContain('issue a certificate for app?');
+    expect
+      .soft(await listBecomes(root.in(other.namespace), name))
+      .toContain('write a policy? > issue a certificate for app?');
+    expect(await listBecomes(other, issuer)).toEqual([]);
   });
 
   describe('an entity that has not logged in', () => {

@@ -10,7 +10,7 @@ import { type AccessEdge, type AccessNode, buildRequestEdge, type EdgeContext } 
 import { createRequesterCall } from '../../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../../request/resolution.ts';
 import { listMountedEngines, resolveMount } from '../../../request/resolve-mount.ts';
-import { readScope, type Scope } from '../../../request/scope.ts';
+import { isWithin, readScope, type Scope } from '../../../request/scope.ts';
 import { getScanState, scanScopes } from '../credentials.ts';
 import { type Grant, readRoleIndex } from '../grants.ts';
 
@@ -59,6 +59,24 @@ export async function* iterateTrustEdges(
       yield { ...buildRequestEdge({ ...request, condition }, to, issuer.mountPath, issuer.scope), entityId };
     }
   }
+}
+
+/** Reports whether a login outside a namespace and its descendants accepts one of their credentials. No other edge leaves them. */
+export async function isTrustedElsewhere(
+  context: EdgeContext,
+  home: Scope,
+  count: () => Promise<void>,
+): Promise<boolean> {
+  if (isWithin(context.top, home.id)) return false;
+  for await (const scope of scanScopes(context.runtime, context.top)) {
+    await count();
+    if (isWithin(scope, home.id)) continue;
+    for (const trust of (await context.readOnce(readTrusts, scope)).values()) {
+      await count();
+      for (const issuer of await findIssuers(context, scope, trust)) if (isWithin(issuer.scope, home.id)) return true;
+    }
+  }
+  return false;
 }
 
 /** Finds the issuers that share a signer with a login. A key with an unknown CA counts in the login's lineage, and beside its CA. */

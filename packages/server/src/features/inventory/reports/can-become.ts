@@ -6,7 +6,15 @@ import { readGroup } from '@lockstep/auth/identity/read-identity';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import type { AccessNode } from '../../../request/access-edges.ts';
 import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
-import { type ChainTarget, iterateChildTokens, readTarget, searchWithinLimits, takeStep } from './chain-steps.ts';
+import { isTrustedElsewhere } from '../graph/trust-edges.ts';
+import {
+  type ChainTarget,
+  describeAdministeredStep,
+  iterateChildTokens,
+  readTarget,
+  searchWithinLimits,
+  takeStep,
+} from './chain-steps.ts';
 import { listRelatives, type ReportContext } from './context.ts';
 import { type Candidate, resolveCandidateAccess } from './holders.ts';
 import { indexedRulesMax, searchedNamespacesMax } from './limits.ts';
@@ -28,7 +36,12 @@ import { listSamplePaths } from './evaluate-use.ts';
 export type Actor = Pick<Candidate, 'subject' | 'role' | 'group'>;
 type Steps = readonly ChainStep[];
 /** The edges of one namespace's requests, by the policies that may allow them. */
-type EdgesByPolicy = Map<string, { readonly edge: RequestEdge; readonly target: ChainTarget }[]>;
+type EdgesByPolicy = Map<string, TargetedEdge[]>;
+
+interface TargetedEdge {
+  readonly edge: RequestEdge;
+  readonly target: ChainTarget;
+}
 
 const isCertain = (steps: Steps | undefined): boolean =>
   steps?.every(({ conditions }) => conditions.length === 0) === true;
@@ -64,7 +77,22 @@ export async function searchObtainable(
   const children: ChildTokens = { actors: [], chains: new Map() };
   const isComplete = await searchWithinLimits(context, async (count) => {
     if (starts.some(({ subject }) => subject.policies.includes(rootPolicyName))) return;
-    const index = await indexEdges(context, scope, count);
+    const searched = (await isTrustedElsewhere(context.graph, scope, count)) ? context.graph.top : scope;
+    const { index, crossing } = await indexEdges(context, searched, count);
+    const add = async (target: ChainTarget, steps: Steps, entityId: string): Promise<void> => {
+      const actors = await listActors(context, target, entityId);
+      if (actors[0] && resolveCandidateAccess(context, actors[0], target.node.scope) === undefined) return;
+      found.set(target, steps);
+      for (const next of actors) queue.push([next, steps]);
+      // An administrator can allow itself each request of its namespace.
+      for (const { edge, target: next } of target.node.kind === 'namespace' ? crossing : []) {
+        await context.pace();
+        const { id } = target.node.scope;
+        if (found.has(next) || !isWithin(edge.from.scope, id) || isWithin(next.node.scope, id)) continue;
+        const step = describeAdministeredStep(context, edge, next);
+        if (step !== undefined) await add(next, [...steps, step], edge.entityId ?? next.entityId);
+      }
+    };
     // The loop also visits the entries that it adds.
     for (const [actor, before] of queue)
       for await (const { access, edge, target } of iterateRequests(context, index, actor)) {
@@ -77,11 +105,7 @@ export async function searchObtainable(
           target,
         );
         if (taken === undefined || (found.has(target) && !isCertain([taken.step]))) continue;
-        const actors = await listActors(context, target, taken.entityId);
-        if (actors[0] && resolveCandidateAccess(context, actors[0], target.node.scope) === undefined) continue;
-        const steps = [...before, taken.step];
-        found.set(target, steps);
-        for (const next of actors) queue.push([next, steps]);
+        await add(target, [...before, taken.step], taken.entityId);
       }
     for (const entry of queue) await addChildTokens(context, entry, children, count);
   });
@@ -157,12 +181,13 @@ async function listActors(
   return choices.map((policies) => ({ subject: { scope, entityId, policies }, role, group }));
 }
 
+/** `crossing` has the edges that lead out of their request's namespace and its descendants. */
 async function indexEdges(
   context: ReportContext,
   home: Scope,
   count: () => Promise<void>,
-): Promise<ReadonlyMap<NamespaceId, EdgesByPolicy>> {
-  const index = new Map<NamespaceId, EdgesByPolicy>();
+): Promise<{ readonly index: ReadonlyMap<NamespaceId, EdgesByPolicy>; readonly crossing: readonly TargetedEdge[] }> {
+  const [index, crossing] = [new Map<NamespaceId, EdgesByPolicy>(), new Array<TargetedEdge>()];
   let size = 0;
   for await (const node of iterateNodes(context, home)) {
     await count();
@@ -170,6 +195,7 @@ async function indexEdges(
     if (target === undefined) continue;
     for (const edge of target.edges) {
       const entry = { edge, target };
+      if (!isWithin(node.scope, edge.from.scope.id)) crossing.push(entry);
       const byPolicy: EdgesByPolicy = index.get(edge.from.scope.id) ?? new Map();
       index.set(edge.from.scope.id, byPolicy);
       for (const [key] of await listAllowingPolicies(context, edge)) {
@@ -179,7 +205,7 @@ async function indexEdges(
       }
     }
   }
-  return index;
+  return { index, crossing };
 }
 
 /** Omits the entities without policies, because they add nothing to a role. */

@@ -128,6 +128,25 @@ export async function takeStep(
   };
 }
 
+/** Returns the step with which an administrator of the request's namespace follows an edge, or undefined if the request is hidden. */
+export function describeAdministeredStep(
+  { visibility }: ReportContext,
+  { from, request: { kind, action }, condition }: RequestEdge,
+  { reference }: ChainTarget,
+  further: readonly string[] = [],
+): ChainStep | undefined {
+  const path = from.name.replaceAll(/(?<=\/)\+(?=\/|$)/g, '*');
+  if (!visibility.showsPath(from.scope, path)) return undefined;
+  return {
+    kind,
+    action,
+    namespace: from.scope.path,
+    path,
+    to: reference,
+    conditions: [condition ?? [], further].flat(),
+  };
+}
+
 function isLocked({ runtime }: ReportContext, scope: Scope): boolean {
   return listEnclosingTenants(scope).some(
     (id) => readNamespace(runtime.state(clusterMounts.namespace), id)?.lock !== undefined,

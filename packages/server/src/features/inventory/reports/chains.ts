@@ -10,6 +10,7 @@ import { type AccessNode, getNodeKey } from '../../../request/access-edges.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import {
   type ChainTarget,
+  describeAdministeredStep,
   findLogin,
   inheritsEntity,
   readTarget,
@@ -204,19 +205,10 @@ class ChainSearch {
   }
 
   /** Adds the namespaces whose administrators can allow themselves the request, but do not administer the goal. */
-  #addNamespaces(goal: Goal, { reference }: ChainTarget, { from, request, condition }: RequestEdge): void {
-    const path = from.name.replaceAll(/(?<=\/)\+(?=\/|$)/g, '*');
-    if (!this.#context.visibility.showsPath(from.scope, path)) return;
-    const conditions = [condition ?? [], goal.conditions].flat();
-    const step = {
-      kind: request.kind,
-      action: request.action,
-      namespace: from.scope.path,
-      path,
-      to: reference,
-      conditions,
-    };
-    for (const scope of listLineage(this.#context, from.scope))
+  #addNamespaces(goal: Goal, target: ChainTarget, edge: RequestEdge): void {
+    const step = describeAdministeredStep(this.#context, edge, target, goal.conditions);
+    if (step === undefined) return;
+    for (const scope of listLineage(this.#context, edge.from.scope))
       if (!isWithin(goal.node.scope, scope.id))
         this.add({
           node: { kind: 'namespace', scope, name: '' },
