@@ -7,9 +7,10 @@ import type {
   PathReport,
 } from '@lockstep/contract/access-reports';
 import { type AccessNode, getNodeKey } from '../../../request/access-edges.ts';
-import type { Scope } from '../../../request/scope.ts';
+import { isWithin, type Scope } from '../../../request/scope.ts';
 import {
   type ChainTarget,
+  describeAdministeredStep,
   findLogin,
   inheritsEntity,
   readTarget,
@@ -190,6 +191,7 @@ class ChainSearch {
     for (const { from } of target.publicEdges) context.graph.unknownPaths.push(from);
     if (goal.node.kind === 'entity') await this.#addRoles(goal, target);
     for (const edge of target.edges) {
+      if (edge.from.scope.id !== goal.node.scope.id) this.#addNamespaces(goal, target, edge);
       const isConditional =
         !isCertain(goal) || (edge.condition !== undefined && edge.request.conditionPath === undefined);
       const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action}`;
@@ -200,6 +202,21 @@ class ChainSearch {
           if (!(isConditional ? this.#reached.has(candidate) : this.#reached.get(candidate)))
             await this.#check(candidate, edge, { goal, target });
     }
+  }
+
+  /** Adds the namespaces whose administrators can allow themselves the request, but do not administer the goal. */
+  #addNamespaces(goal: Goal, target: ChainTarget, edge: RequestEdge): void {
+    const step = describeAdministeredStep(this.#context, edge, target, goal.conditions);
+    if (step === undefined) return;
+    for (const scope of listLineage(this.#context, edge.from.scope))
+      if (!isWithin(goal.node.scope, scope.id))
+        this.add({
+          node: { kind: 'namespace', scope, name: '' },
+          scope,
+          steps: [step, ...goal.steps],
+          conditions: [],
+          continues: () => true,
+        });
   }
 
   /** Adds the roles whose logins have the goal's entity. */
