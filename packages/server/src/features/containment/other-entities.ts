@@ -11,7 +11,7 @@ import type { Gap, UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, getTenantId, isWithin, type Scope } from '../../request/scope.ts';
+import { findScope, getTenantId, isNamespaceLive, isWithin, type Scope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
@@ -96,7 +96,7 @@ export async function findRedefinedLogins(
     containment.principals.includes(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
   for (const [id, some] of Map.groupBy(changes, ({ mount }) => mount)) {
     const namespace = NamespaceId(some[0]?.namespace ?? '');
-    const scope = findScope(runtime, namespace);
+    const scope = isNamespaceLive(runtime, namespace) ? findScope(runtime, namespace) : undefined;
     if (scope === undefined) {
       const home = findContainmentScope(runtime, containment);
       if (home !== undefined)
