@@ -134,6 +134,8 @@ describe.concurrent('a service that the principal placed', () => {
     await admin.write('auth/userpass/users/ann', { password: 'another' });
     await admin.as(node.rootToken).write('sys/containment/release', { principal: 'ann' });
     const { session: released } = await admin.logIn('ann');
+    // That login has set the stolen password again.
+    await admin.write('auth/userpass/users/ann', { password: 'another' });
     await released.write(path, stolen);
     await expect(logInAsThief(admin)).rejects.toThrow(denied);
     expect(reply).toMatchObject({ warnings: [expect.stringContaining('suspended')] });

@@ -5,6 +5,7 @@ import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { parsePrincipal, derivePrincipal } from '@lockstep/contract/provenance';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
+import { serviceAliasPrefix } from '@lockstep/service/names';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
@@ -149,8 +150,8 @@ export function listLoginItems(
   containment: Containment,
 ): readonly ContainmentItem[] {
   const common = { kind: 'login', isCertain: true, blockedMs: containment.blockedMs };
-  // Only an entity's aliases lead to its users and roles, so this item needs a dismissal.
-  if (containment.kind === 'login')
+  // Only an entity's aliases lead to its users and roles, so this item needs a dismissal. A service has no credential.
+  if (containment.kind === 'login' && containment.name.split('/')[1]?.startsWith(serviceAliasPrefix) !== true)
     return [createItem(runtime, { scope, mount: undefined }, { ...common, path: containment.name || 'login:*' })];
   return listLogins(runtime, scope, containment)
     .filter(({ needsReplacement }) => needsReplacement)
