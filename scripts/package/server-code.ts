@@ -5,7 +5,7 @@ const clientCode: readonly RegExp[] = [
   /^server\/src\/disk\/limits\.ts$/,
   /^aws-api\/src\/(client-config|limits)\.ts$/,
   /^storage\/src\/(snapshot-archive\/|(limits|snapshot-file|state-records|tar)\.ts$)/,
-  /^core\/src\/raft\/(bytes|member-list-codec)\.ts$/,
+  /^core\/src\/(log\/sync-path|raft\/(bytes|member-list-codec))\.ts$/,
   // `snapshot restore -verify` decrypts a file with key shares. The auto-unseal seals are in folders of their own.
   /^seal\/src\/(shamir\/)?[^/]+$/,
 ];
