@@ -1,4 +1,6 @@
 // The procedures of docs/operations/regions.md: a switch, and a promotion with its failback.
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
 import { readLostEntries } from '@lockstep/server/node/recovery/read-lost-entries';
@@ -86,7 +88,11 @@ async function promote(world: World, random: SeededRandom, { region, observation
   const recoveryPointMs = observations.find(({ index }) => index > keptIndex)?.atMs ?? performance.now();
   const rollback: Rollback = { kind: 'promotion', recoveryPointMs, endMs: Number.POSITIVE_INFINITY };
   rollbacks.push(rollback);
+  const abandonedMs = performance.now() + 30_000;
   await retry(async () => {
+    // A survivor refuses the promotion until the operator supplies the file of its pending restore.
+    for (const from of performance.now() > abandonedMs ? old : [])
+      for (const to of standby) cpSync(getRestoreFolder(from), getRestoreFolder(to), { recursive: true });
     const { data } = await writeLocally<{ state: string }>(world, random.pick(standby), 'sys/regions/promote');
     if (data.state !== 'primary') throw new RequestFailure(`the region is ${data.state}`);
   });
@@ -100,6 +106,8 @@ async function promote(world: World, random: SeededRandom, { region, observation
   await Promise.all(old.map((machine) => waitUntilJoined(world, machine)));
   return rollback;
 }
+
+const getRestoreFolder = ({ config }: Machine): string => join(config.dataDirectory, 'restores');
 
 /** Takes the steps of `lockstep region failback`. Returns false if the command would warn about missing entries. */
 async function failBack(world: World, { config }: Machine): Promise<boolean> {

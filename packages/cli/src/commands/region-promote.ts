@@ -117,7 +117,7 @@ async function waitUntilPrimary(api: ApiClient, terminal: Terminal, survey: () =
       throw new CliError(
         remoteErrorExitCode,
         'the promotion was abandoned, and nothing was changed',
-        "Run the command again. If the survivor's log has promotion-refused, stop that node first.",
+        "Run the command again. If the survivor's log has promotion-refused, first do what it says, or stop that node.",
       );
   }
   throw new CliError(
