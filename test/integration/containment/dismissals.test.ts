@@ -93,6 +93,21 @@ describe('the containment of an entity that the thief created', () => {
       expect(await isResolved('spared')).toBe(since === '2h');
     }
   });
+
+  test.for(['name', 'id'] as const)('has its reads after a merge into a newer contained entity: %s', async (by) => {
+    const principal = `merged-${by}`;
+    const { planted } = await plant(principal);
+    const from_entity_ids = await planted.lookUp('entity_id');
+    await planted.ask('secret/data/a');
+    await root.contain(principal);
+    await dismissAll(root, principal);
+    node.advance(2 * 3_600_000);
+    const to_entity_id = await backdoor.ask('identity/entity', { name: `decoy-${by}` }, 'data.id');
+    const { containment } = await backdoor.contain(to_entity_id);
+    await backdoor.ask('identity/entity/merge', { from_entity_ids, to_entity_id });
+    expect.soft(listPaths((await backdoor.contain(containment[by])).replace)).toEqual(['secret/data/a']);
+    expect(await isResolved(principal)).toBe(false);
+  });
 });
 
 test.for([false, true])("a second entity's requests decide who may dismiss: changed access %s", async (hasChanged) => {
