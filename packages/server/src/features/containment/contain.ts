@@ -138,6 +138,7 @@ async function planContainment(runtime: Runtime, call: Call, options: ContainOpt
     reason: reason || earlier.reason,
     blockedMs: isWider ? Math.max(blockedMs, earlier.blockedMs + 1) : earlier.blockedMs,
     sparedUntilMs: Math.min(sparedUntilMs, earlier.sparedUntilMs),
+    createdMs: isWider ? Math.min(subject.createdMs, earlier.createdMs) : earlier.createdMs,
   };
   const ignored =
     sparedUntilMs > earlier.sparedUntilMs ? ['The principal is already contained, so since spares nothing more.'] : [];
@@ -153,7 +154,9 @@ async function findSubject(runtime: Runtime, call: Call, options: ContainOptions
       known.kind === 'entity' ? known.entityId : '',
     );
     const principals = entity === undefined ? known.principals : listEntityPrincipals(runtime, scope, entity);
-    return { containment: { ...known, principals }, warnings: [] };
+    // A merged entity can be older than this one.
+    const createdMs = (entity?.mergedIds.length ?? 0) > 0 ? 0 : known.createdMs;
+    return { containment: { ...known, principals, createdMs }, warnings: [] };
   };
   const byId = findById(runtime, call, input);
   if (byId !== undefined) return repeat(byId);
