@@ -1,5 +1,8 @@
 // A thief who has changed access holds a credential that the containment does not list, called the backdoor here.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';
 
@@ -137,4 +140,39 @@ test("an ancestor's operator may dismiss, unless the principal's other entity is
   await root.with({ cert }).obtain('auth/cert/login');
   const items = (await operator.readStatus(id)).review.items.map((item) => item.id);
   expect((await operator.send('sys/containment/dismiss', { principal: id, items })).status).toBe(403);
+});
+
+describe('a token of a source Vault', () => {
+  /** The token has the policy `all`. */
+  async function acceptSourceToken(): Promise<Client> {
+    const source = createServer((_request, response) => response.end('{"sealed":false,"data":{"policies":["all"]}}'));
+    await once(source.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(async () => {
+      source.close().closeAllConnections();
+      await root.ask('sys/forwarding', 'DELETE');
+    });
+    await root.ask('sys/forwarding', { address: `http://127.0.0.1:${(source.address() as AddressInfo).port}` });
+    return root.with({ token: 'hvs.stolen' });
+  }
+
+  test('keeps the evidence of a repeated containment incomplete, although it is no longer accepted', async () => {
+    await root.enroll('repeated');
+    await (await acceptSourceToken()).ask('secret/data/a');
+    node.advance(120_000);
+    await root.contain('repeated');
+    await backdoor.ask('sys/forwarding', 'DELETE');
+    expect((await backdoor.contain('repeated')).is_resolved).toBe(false);
+    await dismissAll(root, 'repeated');
+    expect(await isResolved('repeated')).toBe(true);
+  });
+
+  test('that is first accepted after the scan can neither dismiss the evidence nor complete it', async () => {
+    await root.enroll('migrated');
+    expect((await root.contain('migrated')).is_resolved).toBe(true);
+    const thief = await acceptSourceToken();
+    await thief.ask('secret/data/a');
+    expect.soft(await dismissAll(thief, 'migrated')).toBe(403);
+    await thief.ask('sys/forwarding', 'DELETE');
+    expect(await isResolved('migrated')).toBe(false);
+  });
 });
