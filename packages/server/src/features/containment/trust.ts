@@ -13,6 +13,7 @@ import { outsideLoginProblem } from './item-finder.ts';
 import { findEntityContainment, findItemMount } from './items.ts';
 import { followedContainmentsMax } from './limits.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
+import { explainSourceVaultTokens } from './unrevoked-finder.ts';
 
 /**
  * Returns the IDs of the namespaces in which a principal, or an entity to which its items lead, may have changed access.
@@ -34,7 +35,7 @@ export async function findCompromisedNamespaces(
         compromised.add(namespace).add(parseContainmentKey(key).namespace);
     };
     const { scannedMs, problems } = readScan(getStore(runtime), key);
-    if (scannedMs === 0 || problems.length > 0)
+    if (scannedMs === 0 || problems.length + explainSourceVaultTokens(runtime, containment).length > 0)
       add(problems.includes(outsideLoginProblem) ? rootNamespace : parseContainmentKey(key).namespace);
     const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
     await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {

@@ -7,14 +7,19 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { resolveServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { sourceVaultUseIntervalMs } from '../migration/limits.ts';
 import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
-import { containmentPrefix, parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
+import { containmentPrefix, parseContainmentKey, readScan, scanPrefix } from '@lockstep/auth/token/containment/records';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import { MountId, rootNamespace } from '@lockstep/contract/ids';
-import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
+import {
+  readSourceVaultConfig,
+  readSourceVaultUse,
+  sourceVaultUseKey,
+} from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { lastImportKey } from '@lockstep/contract/take-over';
 import { findContainmentScope, getStore } from './store.ts';
@@ -76,12 +81,16 @@ export async function hasLaterImport(runtime: StateReader, containment: Containm
   return false;
 }
 
-/** Returns a problem while the cluster accepts the tokens of a source Vault, which have no links. */
-export function explainSourceVaultTokens(runtime: StateReader, { kind, key }: Containment): readonly string[] {
+/** Returns a problem if the cluster has accepted the tokens of a source Vault during a containment. They have no links. */
+export function explainSourceVaultTokens(runtime: StateReader, containment: Containment): readonly string[] {
+  const { kind, key, blockedMs, release } = containment;
   if (kind === 'token' || parseContainmentKey(key).namespace !== rootNamespace) return [];
-  return readSourceVaultConfig(getScanState(runtime, clusterMounts.forwarding))?.isTrusted === true
-    ? [sourceVaultProblem]
-    : [];
+  const state = getScanState(runtime, clusterMounts.forwarding);
+  const { timeMs = 0 } = readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) ?? {};
+  const wasAccepted =
+    readScan(getStore(runtime), key).problems.includes(sourceVaultProblem) ||
+    (release === undefined && timeMs + sourceVaultUseIntervalMs + runtime.time.offsetMs > blockedMs);
+  return wasAccepted || readSourceVaultConfig(state)?.isTrusted === true ? [sourceVaultProblem] : [];
 }
 
 async function* scanCandidates({ runtime, tally, unlinked }: UnrevokedSearch, scope: Scope): AsyncGenerator<ItemDraft> {
