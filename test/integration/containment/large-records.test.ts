@@ -6,9 +6,12 @@ import { Secret } from '@lockstep/contract/secret';
 import { leaseCodec, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { storedUseCodec, useCallerCodec, usesFacts } from '@lockstep/server/apply/inventory/facts.generated';
+import { useLimits } from '@lockstep/server/apply/inventory/limits';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ContainmentScanner } from '@lockstep/server/features/containment/scanner';
+import { iterateDeletedLogins } from '@lockstep/server/features/inventory/uses/read-uses';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
 import { tryRecordInBatches } from '@lockstep/server/request/batches';
@@ -143,4 +146,24 @@ test('a scan serves the tenants in turns', async () => {
     .toSorted((a, b) => state.version(a) - state.version(b))
     .flatMap((key) => tenantsById.get(parseContainmentKey(key.slice(scanPrefix.length)).id) ?? []);
   expect(served.join(' ')).toMatch(/^(one two|two one) \1 \1$/);
+});
+
+test("a tenant's deleted namespaces share the range reads of a search for logins", async () => {
+  // Each has a login, and one has over a page of other uses and logins.
+  const callers = Array.from({ length: 600 }, (_, at) => {
+    const namespace = `gone${at < 300 ? at : 0}`;
+    const login = { ...storedUseCodec.initial, namespace, mount: 'auth', path: 'login', capability: 'login' };
+    const others = at < 300 ? [] : [{ ...login, path: `other${at}`, capability: 'read' }];
+    const caller = { ...useCallerCodec.initial, id: `caller${at}`, namespace };
+    return { caller, tenant: 'tenant', uses: [{ ...login, detail: 'subject a' }, ...others] };
+  });
+  while (callers.length > 0) {
+    const fact = usesFacts.encode({ type: 'usesRecorded', callers: callers.splice(0, 100), limits: useLimits });
+    await record([{ mount: clusterMounts.uses, factVersion, fact }]);
+  }
+  const before = node.state.operations.list;
+  const found: string[] = [];
+  for await (const { caller } of iterateDeletedLogins(runtime)) found.push(caller.id);
+  expect(found).toHaveLength(600);
+  expect(node.state.operations.list - before).toBeLessThan(100);
 });
