@@ -20,6 +20,7 @@ import {
   pathUsesPrefix,
   subjectPrefix,
   callerKey,
+  hashName,
   usePrefix,
 } from '../../../apply/inventory/keys.ts';
 import { readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
@@ -101,7 +102,7 @@ export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'i
   return iterateUses(runtime, prefix, prefix.length);
 }
 
-/** Number of index keys that one range read fetches for consecutive callers. */
+/** Number of keys that one range read fetches for consecutive callers or mounts. */
 const readAheadKeys = 128;
 
 /** Returns a function that lists the keys of a caller's uses. Callers in the order of their IDs share range reads. */
@@ -140,7 +141,8 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
 
 /** Yields the logins at a namespace's disabled auth mounts that may have a subject. Their paths omit the mount's. */
 export async function* iterateDetachedLogins(runtime: Runtime, scope: Scope): AsyncGenerator<Use> {
-  for await (const key of scanLoginKeys(runtime, scope.id, (first) => readUse(runtime, first) === undefined)) {
+  const isDetached = (first: string): boolean => readUse(runtime, first) === undefined;
+  for await (const key of scanLoginKeys(runtime, namespaceUsesPrefix(scope.id), isDetached)) {
     const use = readSubjectLogin(runtime, key) && readUse(runtime, key, 'optional');
     if (use !== undefined) yield use;
   }
@@ -150,32 +152,34 @@ type SubjectLogin = Pick<Use, 'caller' | 'subject' | 'isMerged' | 'lastMs'> & { 
 
 /** Yields the logins that may have a subject, in all namespaces whose deletion has started. */
 export async function* iterateDeletedLogins(runtime: Runtime): AsyncGenerator<SubjectLogin> {
-  for (let from = usePrefix; ; ) {
-    const [first] = await getUsesState(runtime).keys({ prefix: usePrefix, from, limit: 1 });
-    if (first === undefined) return;
-    const namespace = NamespaceId(first.split('/')[1] ?? '');
-    from = `${namespaceUsesPrefix(namespace)}~`;
-    for await (const key of isNamespaceLive(runtime, namespace) ? [] : scanLoginKeys(runtime, namespace, () => true)) {
-      const login = readSubjectLogin(runtime, key);
-      if (login !== undefined) yield login;
-    }
+  const isDeleted = (key: string): boolean => !isNamespaceLive(runtime, NamespaceId(key.split('/')[1] ?? ''));
+  for await (const key of scanLoginKeys(runtime, usePrefix, isDeleted)) {
+    const login = readSubjectLogin(runtime, key);
+    if (login !== undefined) yield login;
   }
 }
 
-/** Yields the keys of the logins at each mount of a namespace whose first key `selects` accepts. */
+/**
+ * Yields the keys of the logins below `prefix`, at each mount whose first key `selects` accepts. Small mounts share a range
+ * read, because a tenant can create and delete any number of them.
+ */
 async function* scanLoginKeys(
   runtime: Runtime,
-  namespace: NamespaceId,
+  prefix: string,
   selects: (first: string) => boolean,
 ): AsyncGenerator<string> {
-  const [state, prefix] = [getUsesState(runtime), namespaceUsesPrefix(namespace)];
-  for (let from = prefix; ; ) {
-    const [first] = await state.keys({ prefix, from, limit: 1 });
-    if (first === undefined) return;
-    const mount = first.slice(prefix.length).split('/').slice(0, -3).join('/');
-    // A tilde sorts after every hash and ID.
-    from = `${mountUsesPrefix(namespace, mount)}~`;
-    if (selects(first)) yield* scanKeys(state, pathUsesPrefix({ namespace, mount, path: 'login' }));
+  let [from, logins, isSelected] = [prefix, '', false];
+  for (const path = hashName('login'); ; ) {
+    const keys = await getUsesState(runtime).keys({ prefix, from, limit: readAheadKeys });
+    for (const key of keys) {
+      const mount = key.split('/').slice(0, -3).join('/');
+      if (logins !== `${mount}/${path}/`) [logins, isSelected] = [`${mount}/${path}/`, selects(key)];
+      const isLogin = isSelected && key.startsWith(logins);
+      if (isLogin) yield key;
+      // A tilde sorts after every hash.
+      from = isLogin ? `${key}\0` : isSelected && key < logins ? logins : `${mount}/~`;
+    }
+    if (keys.length < readAheadKeys) return;
   }
 }
 
