@@ -85,6 +85,6 @@ export async function requireTrustedOperator(
   if (!isTrusted(runtime, containment, { operatorLevel: findTrustLevel(runtime, call) }, compromised))
     throw new LockstepError(
       'denied',
-      'the principal or a listed entity may have changed who has access; contain the listed entities, or use a root token or an operator of an ancestor namespace',
+      'the principal or a listed entity may have changed who has access; contain the listed entities, and if this is still denied, use a root token or an operator of an ancestor namespace',
     );
 }
