@@ -37,6 +37,8 @@ export interface Acl {
    * `subscribe_event_types`.
    */
   readonly allowsEvent: (path: string, type: string) => boolean;
+  /** Returns paths at or below which all events lie that `allowsEvent` allows. The empty path is above all others. */
+  readonly listEventPaths: () => readonly string[];
   /** Whether `sudo` is granted on the path. */
   readonly allowsSudo: (path: string) => boolean;
   /**
@@ -77,6 +79,7 @@ const rootAcl: Acl = {
   size: 0,
   allows: () => true,
   allowsEvent: () => true,
+  listEventPaths: () => [''],
   allowsSudo: () => true,
   grantsBelow: () => true,
   capabilities: () => ['root'],
@@ -100,6 +103,7 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
       if (!capabilities.has('subscribe') || !capabilities.has('list')) return false;
       return constraints?.eventTypes.some((pattern) => matchesGlob(pattern, type)) === true;
     },
+    listEventPaths: () => tables.flatMap((table) => table.eventPaths),
     allowsSudo: (path) => getPermissions(tables, path, path.endsWith('/')).capabilities.has('sudo'),
     grantsBelow: (prefix) => tables.some((table) => table.grantsBelow(prefix)),
     capabilities: (path) => {
@@ -266,6 +270,7 @@ class RuleTable {
   readonly withheld: ReadonlyMap<Capability, RuleTable> | undefined;
   readonly #rules: readonly Rule[];
   #inLowerCase: RuleTable | undefined;
+  #eventPaths: readonly string[] | undefined;
 
   constructor(
     rules: readonly Rule[],
@@ -291,6 +296,16 @@ class RuleTable {
       { overrides: this.overrides },
     );
     return this.#inLowerCase;
+  }
+
+  /** The whole segments before the first wildcard of each rule that grants `subscribe`. */
+  get eventPaths(): readonly string[] {
+    this.#eventPaths ??= this.#rules
+      .filter(({ capabilities }) => capabilities.has('subscribe'))
+      .map(({ pattern: { text, firstWildcardAt } }) =>
+        firstWildcardAt < text.length ? text.slice(0, Math.max(0, text.lastIndexOf('/', firstWildcardAt))) : text,
+      );
+    return this.#eventPaths;
   }
 
   grantsBelow(prefix: string): boolean {

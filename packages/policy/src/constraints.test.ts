@@ -1,6 +1,8 @@
+import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
-import { buildAcl } from './acl.ts';
+import { type Acl, buildAcl } from './acl.ts';
 import { compilePolicy } from './compile.ts';
+import { combineNamespaceAcls } from './namespace-acl.ts';
 
 type Parameters = { readonly [name: string]: unknown };
 
@@ -144,6 +146,35 @@ describe('subscribe_event_types', () => {
     expect(
       ['a', 'b', 'c'].map((type) => maySubscribe(a, type, 'capabilities = [] subscribe_event_types = ["b"]')),
     ).toEqual([true, true, false]);
+  });
+
+  const buildEventAcl = (...paths: readonly string[]): Acl =>
+    buildAcl(
+      paths.map((path) =>
+        compilePolicy(`path "${path}" { capabilities = ["list", "subscribe"] subscribe_event_types = ["*"] }`),
+      ),
+    );
+
+  it('lists the whole segments before the first wildcard of each rule', () => {
+    const acl = buildEventAcl('kv/a', 'kv/b/*', 'kv/c/d*', 'kv/+/e', '+/f', 'kv*');
+    expect(acl.listEventPaths()).toEqual(['kv/a', 'kv/b', 'kv/c', 'kv', '', '']);
+    expect(buildAcl([compilePolicy('path "kv/*" { capabilities = ["read"] }')]).listEventPaths()).toEqual([]);
+  });
+
+  it('lists a path at or above every allowed event, also in a descendant namespace', () => {
+    const join = (...segments: readonly string[]) =>
+      fc.array(fc.constantFrom(...segments), { minLength: 1, maxLength: 3 }).map((parts) => parts.join('/'));
+    const patterns = fc.tuple(join('a', 'ab', '+'), fc.constantFrom('', '*', '/*')).map((parts) => parts.join(''));
+    const namespaces = fc.constantFrom('', 'a/', 'a/ab/');
+    fc.assert(
+      fc.property(patterns, namespaces, join('a', 'ab', 'b'), (pattern, namespace, path) => {
+        fc.pre(!pattern.endsWith('+*'));
+        const acl = combineNamespaceAcls([{ acl: buildEventAcl(pattern), namespacePath: '' }], namespace);
+        const isListed = acl.listEventPaths().some((above) => above === '' || `${path}/`.startsWith(`${above}/`));
+        return isListed || !acl.allowsEvent(path, 'kv-v1/write');
+      }),
+      { numRuns: 2_000 },
+    );
   });
 
   it('does not restrict other capabilities of the rule', () => {

@@ -28,6 +28,13 @@ export function combineNamespaceAcls(layers: readonly NamespaceAcl[], namespaceP
     size: layers.reduce((sum, { acl }) => sum + acl.size, 0),
     allows: (path, capability, given) => isGranted(path, (acl, full) => acl.allows(full, capability, given)),
     allowsEvent: (path, type) => isGranted(path, (acl, full) => acl.allowsEvent(full, type)),
+    listEventPaths: () =>
+      prefixed.flatMap(({ acl, prefix }) =>
+        acl.listEventPaths().flatMap((path) => {
+          if (path.startsWith(prefix)) return [path.slice(prefix.length)];
+          return path === '' || prefix.startsWith(`${path}/`) ? [''] : [];
+        }),
+      ),
     allowsSudo: (path) => isGranted(path, (acl, full) => acl.allowsSudo(full)),
     grantsBelow: (path) => prefixed.some(({ acl, prefix }) => acl.grantsBelow(prefix + path)),
     capabilities: (path) => {
@@ -61,6 +68,7 @@ export function keepDenyRules(acl: Acl): Acl {
     size: acl.size,
     allows: () => false,
     allowsEvent: () => false,
+    listEventPaths: () => [],
     allowsSudo: () => false,
     grantsBelow: () => false,
     capabilities: () => ['deny'],

@@ -1,24 +1,14 @@
-/** Wakes this node's subscribers when new events are stored. It does not carry the events. */
-export class EventNotifier {
-  readonly #waiting = new Set<() => void>();
+import type { EventBlock } from './facts.generated.ts';
 
-  /** Wakes all waiters. Called after apply has stored events. */
-  readonly notify = (): void => {
-    const woken = [...this.#waiting];
-    this.#waiting.clear();
-    for (const wake of woken) wake();
-  };
+/** Receives what this node adds to its event history. Apply calls it, so it must be fast and must not throw. */
+export interface EventHistoryListener {
+  /** Called in log order for each entry that has events, after they are stored. */
+  readonly onEvents: (block: Pick<EventBlock, 'index' | 'events'>) => void;
+  /** Called after a snapshot has replaced the history. `onEvents` is not called for the snapshot's events. */
+  readonly onSnapshot: () => void;
+}
 
-  /** Resolves on the next notification, or after `ms`. The timer does not keep the process alive. */
-  next(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        clearTimeout(timer);
-        this.#waiting.delete(end);
-        resolve();
-      };
-      const timer = setTimeout(end, ms).unref();
-      this.#waiting.add(end);
-    });
-  }
+/** Connects apply to this node's subscribers, which are created later. */
+export interface EventNotifier {
+  listener?: EventHistoryListener;
 }

@@ -1,6 +1,6 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from './apply-transaction.ts';
-import { EventNotifier } from './event-notifier.ts';
+import type { EventNotifier } from './event-notifier.ts';
 import { cachedApplyResultsMax } from '../limits.ts';
 import { DeadlineTracker } from './wait.ts';
 
@@ -28,7 +28,7 @@ interface AppliedEntry {
  */
 export class PendingWrites {
   /** Notifies subscribers of newly applied events. */
-  readonly events: EventNotifier = new EventNotifier();
+  readonly events: EventNotifier = {};
   /** Deadlines of all operations that wait for the log on this node. */
   readonly waits: DeadlineTracker = new DeadlineTracker();
   readonly #waiting = new Map<number, Waiter[]>();
@@ -109,6 +109,7 @@ export class PendingWrites {
   snapshotInstalled(index: LogIndex): void {
     this.#applied = index;
     this.#recent.clear();
+    this.events.listener?.onSnapshot();
     for (const [at, list] of this.#waiting) {
       if (at > index) continue;
       this.#waiting.delete(at);

@@ -289,7 +289,7 @@ export class NodeStateMachine implements StateMachine {
       );
     });
     this.#pendingWrites.entryApplied(entry.index, entry.term, results);
-    if (events.length > 0) this.#pendingWrites.events.notify();
+    if (events.length > 0) this.#pendingWrites.events.listener?.onEvents({ index: entry.index, events });
   }
 
   #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): void {

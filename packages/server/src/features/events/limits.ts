@@ -1,4 +1,4 @@
-/** Maximum subscriptions per node: half of a listener's connections. Each one filters every event, so more would delay events. */
+/** Maximum subscriptions per node: half of a listener's connections. An event can concern all of them, so more would delay events. */
 export const eventSubscriptionsPerNodeMax = 2_048;
 /** Maximum subscriptions per token on one node. Clients that share a token and need more can connect to other nodes. */
 export const subscriptionsPerTokenMax = 32;
@@ -15,6 +15,10 @@ export const subscriptionsReservedForRoot = 256;
 export const subscriberWorkPerTurnMsMax = 2;
 /** Maximum subscribers that work in one turn. Each may exceed its time by one authorization check and one event. */
 export const subscribersPerTurnMax = 16;
+/** Maximum paths under which a subscriber is indexed, which bounds memory. With more, every event of its namespace wakes it. */
+export const indexedPathsPerSubscriberMax = 512;
+/** Leading segments of a path that the index of subscribers compares, which bounds the lookups for an event. */
+export const indexedPathSegmentsMax = 8;
 /** Interval between authorization checks of an idle subscriber. */
 export const subscriberAuthCheckIntervalMs = 1_000;
 /** Time that an authorization check waits for a quorum before the subscriber is disconnected. */

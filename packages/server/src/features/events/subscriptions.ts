@@ -11,10 +11,12 @@ import {
   findEventBlockAfter,
   type EventPosition,
   formatEventPosition,
+  isEventPositionBefore,
   iterateEventBlocksAfter,
 } from '../../apply/event-history.ts';
+import type { EventInterest } from './subscriber-index.ts';
 import { SubscriberScheduler, type TimeSlice } from './subscriber-scheduler.ts';
-import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
+import { type SubscriberPermissions, SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
   subscriberAuthCheckIntervalMs,
   subscriberAuthCheckTimeoutMs,
@@ -54,7 +56,7 @@ export interface SubscriptionDependencies {
 export class Subscriptions {
   readonly #dependencies: SubscriptionDependencies;
   readonly #open = new Set<Subscriber>();
-  readonly #scheduler: SubscriberScheduler;
+  readonly #scheduler: SubscriberScheduler<SubscriptionState>;
   #clock = { logTimeMs: 0, confirmedAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(dependencies: SubscriptionDependencies) {
@@ -84,18 +86,14 @@ export class Subscriptions {
     const cursor = { position: after };
     // Read once, because the position is also needed after the node is sealed.
     const { rollback } = runtime;
+    const state = { authorizer, filter, logTimeMs: nowMs + runtime.time.offsetMs, cursor, signal: closing.signal };
     return {
-      events: this.#events({
-        authorizer,
-        filter,
-        logTimeMs: nowMs + runtime.time.offsetMs,
-        cursor,
-        signal: closing.signal,
-      }),
+      events: this.#events(state),
       position: () => formatEventPosition(cursor.position, rollback),
       close: async () => {
         closing.abort();
         this.#open.delete(subscriber);
+        this.#scheduler.interests.delete(state);
       },
     };
   }
@@ -138,17 +136,17 @@ export class Subscriptions {
     let wait = this.#scheduler.waitForSlice();
     for (;;) {
       const slice = await waitUnlessClosed(wait, signal);
-      if (slice === undefined) return;
+      if (slice === undefined || signal.aborted) return;
       const logTimeMs = Math.max(state.logTimeMs, slice.logTimeMs);
       const endMs = performance.now() + slice.durationMs;
-      let next = this.#findNextEvent(state, logTimeMs, endMs);
+      let next = this.#findNextEvent(state, logTimeMs, endMs, slice.skipTo);
       while (typeof next !== 'string') {
         yield next.event;
         cursor.position = next.position;
         if (signal.aborted) return;
         next = performance.now() > endMs ? 'out-of-time' : this.#findNextEvent(state, logTimeMs, endMs);
       }
-      wait = next === 'caught-up' ? this.#scheduler.waitForEvents() : this.#scheduler.waitForSlice();
+      wait = next === 'caught-up' ? this.#scheduler.waitForEvents(state) : this.#scheduler.waitForSlice();
     }
   }
 
@@ -157,14 +155,21 @@ export class Subscriptions {
    * synchronous, so one authorization check covers all events. That check also disconnects an idle client that has lost access.
    */
   #findNextEvent(
-    { authorizer, filter, cursor }: SubscriptionState,
+    state: SubscriptionState,
     logTimeMs: number,
     endMs: number,
+    skipTo?: EventPosition,
   ): { readonly event: PublishedEvent; readonly position: EventPosition } | 'caught-up' | 'out-of-time' {
     const { runtime, source } = this.#dependencies;
+    const { authorizer, filter, cursor } = state;
     const nowMs = logTimeMs - runtime.time.offsetMs;
     const permissions = authorizer.authorize(nowMs);
     authorizer.recordUse(permissions, authorizer.scope, nowMs);
+    if (permissions !== state.indexed) {
+      // The new permissions may allow events that did not wake the subscriber, so none is skipped.
+      this.#scheduler.interests.set(state, computeInterest(authorizer.scope, filter, permissions));
+      state.indexed = permissions;
+    } else if (skipTo !== undefined && isEventPositionBefore(cursor.position, skipTo)) cursor.position = skipTo;
     for (const block of iterateEventBlocksAfter(runtime.state(clusterMounts.event), cursor.position, runtime)) {
       const { index, events } = block;
       for (let at = index === cursor.position.index ? cursor.position.count : 0; at < events.length; at++) {
@@ -208,8 +213,7 @@ export class Subscriptions {
 
 async function waitUnlessClosed(wait: Promise<TimeSlice>, closed: AbortSignal): Promise<TimeSlice | undefined> {
   try {
-    const slice = await untilAborted(wait, closed);
-    return closed.aborted ? undefined : slice;
+    return await untilAborted(wait, closed);
   } catch (error) {
     if (closed.aborted) return undefined;
     throw error;
@@ -237,6 +241,20 @@ interface SubscriptionState {
   readonly logTimeMs: number;
   readonly cursor: { position: EventPosition };
   readonly signal: AbortSignal;
+  /** The permissions from which the subscriber's interest was computed. */
+  indexed?: SubscriberPermissions;
+}
+
+function computeInterest(
+  scope: Scope,
+  { namespaces, pathPrefix }: SubscriptionFilter,
+  { acl }: SubscriberPermissions,
+): EventInterest {
+  // The policies of descendants are read only for their events.
+  if (namespaces.length > 0) return 'all';
+  // An event must match both the policy and the filter, so either path selects enough. The longer one usually selects less.
+  const paths = acl.listEventPaths().map((path) => (path.length > pathPrefix.length ? path : pathPrefix));
+  return { namespace: scope.id, paths };
 }
 
 /** Returns the namespace of an event, if it is the subscription's own or a descendant that the filter selects. */
