@@ -1,6 +1,10 @@
 // A process that simulates a part of the fleet. It answers each message of its parent with its counts and one current error.
+import { subscribe } from 'node:diagnostics_channel';
 import { setImmediate } from 'node:timers/promises';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { shuffle } from '@lockstep/test/support/wait';
 import { restrictKeyExchange } from '../key-exchange.ts';
+import { startEnrolledAgent } from './enrolled-agent.ts';
 import {
   type AgentLogin,
   type FleetSettings,
@@ -29,16 +33,28 @@ export interface FleetCounts {
   readonly svids: number;
   readonly lapses: number;
   readonly failures: number;
+  readonly connectionsOpened: number;
+  readonly connectionsOpen: number;
 }
 
 restrictKeyExchange();
 answerParent([]);
 
 function answerParent(agents: SimulatedAgent[]): void {
+  const connections = { connectionsOpened: 0, connectionsOpen: 0 };
+  subscribe('net.client.socket', (message) => {
+    connections.connectionsOpened += 1;
+    connections.connectionsOpen += 1;
+    Object(message).socket.once('close', () => (connections.connectionsOpen -= 1));
+  });
   process.on('message', ({ start, ...expected }: FleetMessage) => {
     if (start !== undefined) void startAgents(agents, start);
     const errors = agents.flatMap(({ records }) => records.flatMap(({ error }) => error ?? []));
-    process.send?.({ ...count(agents, expected), error: errors[Math.floor(Math.random() * errors.length)] });
+    process.send?.({
+      ...count(agents, expected),
+      ...connections,
+      error: errors[Math.floor(Math.random() * errors.length)],
+    });
   });
   process.on('disconnect', () => process.exit(0));
 }
@@ -48,13 +64,23 @@ async function startAgents(
   agents: SimulatedAgent[],
   { settings, logins }: NonNullable<FleetMessage['start']>,
 ): Promise<void> {
+  const { path } = createTemporaryFolder('lockstep-fleet-');
   for (const login of logins) {
-    agents.push(startSimulatedAgent(settings, login));
+    // `lockstep agent` also starts at a random address.
+    const connection = { ...settings.connection, addresses: shuffle(settings.connection.addresses, Math.random) };
+    agents.push(
+      login.services === undefined
+        ? startSimulatedAgent({ ...settings, connection }, login)
+        : startEnrolledAgent(connection, login, path),
+    );
     await setImmediate();
   }
 }
 
-function count(agents: readonly SimulatedAgent[], { secretVersion, bundle }: FleetMessage): FleetCounts {
+function count(
+  agents: readonly SimulatedAgent[],
+  { secretVersion, bundle }: FleetMessage,
+): Omit<FleetCounts, `connections${string}`> {
   const records = agents.flatMap((agent) => agent.records);
   const sum = (read: (record: WorkloadRecord) => number | boolean): number =>
     records.reduce((total, record) => total + Number(read(record)), 0);

@@ -1,6 +1,8 @@
 // Measures a cluster under a fleet of agents: a cold start, a changed secret, steady renewal, a killed leader and a taint.
+import { statSync } from 'node:fs';
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
@@ -11,55 +13,98 @@ import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import { pause } from '@lockstep/test/support/wait';
 import type { Benchmark } from '../benchmark.ts';
+import { declareServices, enrollHost, prepareTeam, servicesPerGroup } from './enroll-hosts.ts';
 import { FleetProcesses } from './fleet-processes.ts';
 import type { AgentLogin } from './simulated-agent.ts';
 
-interface FleetOptions {
+/** `workloads`, `readers` and `leases` are counts for each agent. */
+type FleetOptions = {
   readonly agents: number;
   readonly workloads: number;
   readonly readers: number;
   readonly leases: number;
   readonly processes: number;
-  readonly ttlSeconds: number;
-}
+  readonly steadySeconds: number;
+} & (
+  | { readonly kind: 'services'; readonly groups: number }
+  | { readonly kind: 'workloads'; readonly ttlSeconds: number }
+);
+
+const serviceOptions = ['hosts', 'groups'];
+const workloadOptions = ['agents', 'workloads', 'readers', 'leases', 'ttl'];
 
 export const fleetBenchmark: Benchmark = {
-  usage: `  fleet       agents with their own connections, logins and subscriptions: the time until every workload has its certificate,
-              the steady rate, and the reaction to a changed secret, a killed leader and a tainted CA
+  usage: `  fleet       enrolled hosts with ten services each: the time and the work for a cold start, a changed secret, a steady
+              minute, a killed leader and a tainted CA
+    --hosts 1000      number of hosts
+    --groups 50       number of host groups
+    --processes 2     processes that run the agents
+    --seconds 60      duration of the steady period
+              Any of the following options selects agents without enrollment, services or files instead:
     --agents 1000     number of agents
     --workloads 10    workloads of each agent, each with an SVID
     --readers 1       how many of them also log in and read a secret
     --leases N        how many of the readers also hold a PostgreSQL account, whose lease they look up each minute (default: none)
-    --processes 2     processes that simulate the agents
-    --ttl 120         lifetime of an SVID in seconds. The steady rate is measured for half of it, in which each is renewed once
+    --ttl 120         lifetime of an SVID in seconds. By default, the steady period is half of it, in which each is renewed once
 `,
-  options: ['agents', 'workloads', 'readers', 'leases', 'processes', 'ttl'],
-  run: (args, report) => {
-    const workloads = args.count('workloads', 10, 100);
-    const readers = args.count('readers', 1, workloads);
-    const options = {
-      agents: args.count('agents', 1_000, 4_000),
-      workloads,
-      readers,
-      leases: args.has('leases') ? args.count('leases', 1, readers) : 0,
-      processes: args.count('processes', 2, 64),
-      ttlSeconds: args.count('ttl', 120, 3_600),
-    };
-    return benchFleet(options, report);
-  },
+  options: [...serviceOptions, ...workloadOptions, 'processes', 'seconds'],
+  run: (args, report) => benchFleet(parseOptions(args), report),
 };
+
+function parseOptions(args: BenchmarkArgs): FleetOptions {
+  const processes = args.count('processes', 2, 64);
+  const workloadOption = workloadOptions.find((name) => args.has(name));
+  if (workloadOption === undefined) {
+    const agents = args.count('hosts', 1_000, 4_000);
+    return {
+      kind: 'services',
+      agents,
+      groups: args.count('groups', Math.min(50, agents), 100),
+      workloads: servicesPerGroup,
+      readers: servicesPerGroup,
+      leases: 1,
+      processes,
+      steadySeconds: args.count('seconds', 60, 3_600),
+    };
+  }
+  for (const name of serviceOptions) args.requireAtMostOne([name, workloadOption]);
+  const workloads = args.count('workloads', 10, 100);
+  const readers = args.count('readers', 1, workloads);
+  const ttlSeconds = args.count('ttl', 120, 3_600);
+  return {
+    kind: 'workloads',
+    agents: args.count('agents', 1_000, 4_000),
+    workloads,
+    readers,
+    leases: args.has('leases') ? args.count('leases', 1, readers) : 0,
+    processes,
+    ttlSeconds,
+    steadySeconds: args.count('seconds', Math.ceil(ttlSeconds / 2), 3_600),
+  };
+}
 
 async function benchFleet(options: FleetOptions, report: (line: string) => void): Promise<object> {
   await using resources = new AsyncDisposableStack();
-  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true }));
+  // Without rotation, the size of the file is the number of bytes written.
+  const settings = { audit: [{ type: 'file', path: 'audit.log', rotate: { enabled: false } }] };
+  const hasKv = options.kind === 'workloads';
+  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, hasKv, settings }));
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
   const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
-  const logins = await configureCluster(root, options);
   if (options.leases > 0) await configureDatabase(root, resources);
+  const logins =
+    options.kind === 'services' ? await enrollHosts(cluster, root, options) : await configureCluster(root, options);
   const phases = new FleetPhases({ cluster, root, fleet, options });
   const measure = async (name: string, run: () => Promise<object>): Promise<object> => {
     const before = await readCosts(cluster, fleet);
-    const result = { ...(await run()), ...subtractCosts(await readCosts(cluster, fleet), before) };
+    const times = await run();
+    const costs = subtractCosts(await readCosts(cluster, fleet), before);
+    const result = {
+      ...times,
+      ...costs,
+      requests_per_host: roundToHundredths((costs['requests'] ?? 0) / options.agents),
+      connections_open: (await fleet.count()).connectionsOpen,
+    };
     report(`${name}: ${JSON.stringify(result)}`);
     return { [name]: result };
   };
@@ -124,9 +169,9 @@ class FleetPhases {
   async renew(): Promise<object> {
     const { fleet, options } = this.#parts;
     const before = await fleet.count();
-    await pause(options.ttlSeconds * 500);
+    await pause(options.steadySeconds * 1_000);
     const svids = (await fleet.count()).svids - before.svids;
-    return { svids_per_second: Math.round(svids / (options.ttlSeconds / 2)) };
+    return { svids_per_second: Math.round(svids / options.steadySeconds) };
   }
 
   /** The secret changes while the leader's subscribers are disconnected, so they must resume from their positions. */
@@ -177,7 +222,10 @@ path "database/creds/fleet" { capabilities = ["read"] }`;
 const setupConcurrency = 32;
 
 /** Creates the mounts and policies, and an AppRole role for each agent, so that each has an entity of its own. */
-async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptions): Promise<readonly AgentLogin[]> {
+async function configureCluster(
+  root: Client,
+  { agents, ttlSeconds }: FleetOptions & { readonly kind: 'workloads' },
+): Promise<readonly AgentLogin[]> {
   const write = async (path: string, data: JsonObject): Promise<JsonObject> =>
     (await requestOrThrow(root, ['write', path, data])).data;
   await write('sys/mounts/spiffe', { type: 'spiffe' });
@@ -194,16 +242,34 @@ async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptio
     audience: 'lockstep',
   });
   await write('auth/spiffe/role/workloads', { workload_id_patterns: 'host/*', token_policies: 'workloads' });
+  return await createLogins(agents, async (name) => {
+    await write(`auth/approle/role/${name}`, { role_id: name, token_policies: 'hosts' });
+    const secretId = requireStringField(await write(`auth/approle/role/${name}/secret-id`, {}), 'secret_id');
+    return { name, roleId: name, secretId };
+  });
+}
+
+/** Declares the services of each group, and enrolls the hosts in the groups in turn. */
+async function enrollHosts(
+  cluster: TestCluster,
+  root: Client,
+  { agents, groups }: FleetOptions & { readonly kind: 'services' },
+): Promise<readonly AgentLogin[]> {
+  await prepareTeam(await cluster.waitForLeader());
+  for (let index = 0; index < groups; index++) await declareServices(root, `group-${index}`);
+  return await createLogins(agents, (name, index) => enrollHost(root, `group-${index % groups}`, name));
+}
+
+async function createLogins(
+  count: number,
+  create: (name: string, index: number) => Promise<AgentLogin>,
+): Promise<readonly AgentLogin[]> {
   const logins: AgentLogin[] = [];
-  const names = Array.from({ length: agents }, (_, index) => `host-${index}`).values();
-  const createRoles = async (): Promise<void> => {
-    for (const name of names) {
-      await write(`auth/approle/role/${name}`, { role_id: name, token_policies: 'hosts' });
-      const secretId = requireStringField(await write(`auth/approle/role/${name}/secret-id`, {}), 'secret_id');
-      logins.push({ name, roleId: name, secretId });
-    }
+  const indexes = Array.from({ length: count }).keys();
+  const createSome = async (): Promise<void> => {
+    for (const index of indexes) logins.push(await create(`host-${index}`, index));
   };
-  await Promise.all(Array.from({ length: setupConcurrency }, createRoles));
+  await Promise.all(Array.from({ length: setupConcurrency }, createSome));
   return logins;
 }
 
@@ -231,26 +297,34 @@ async function configureDatabase(root: Client, resources: AsyncDisposableStack):
 type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
 
 async function readCosts(cluster: TestCluster, fleet: FleetProcesses): Promise<Costs> {
-  const { failures, lapses } = await fleet.count();
+  const { failures, lapses, connectionsOpened } = await fleet.count();
   const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
   const costs = new Map<string, { readonly [name: string]: number }>();
+  let commitIndex = 0;
   for (const node of cluster.nodes.filter(({ process }) => process.isRunning)) {
     const metrics = [...(await fetchNodeMetrics(cluster, node))];
     const sum = (prefix: string): number =>
       metrics.reduce((total, [name, value]) => total + (name.startsWith(prefix) ? value : 0), 0);
+    commitIndex = Math.max(commitIndex, sum('lockstep_raft_commit_index'));
     costs.set(node.name, {
       requests: sum('lockstep_requests_total'),
+      audit_bytes: statSync(node.auditFile).size,
       shed_requests: sum('lockstep_requests_shed_total'),
       shed_connections: sum('lockstep_connections_shed_total'),
       elections: sum('lockstep_raft_elections_total'),
       node_cpu_seconds: readCpuSeconds(node.process.pid ?? 0) ?? 0,
     });
   }
-  return costs.set('agents', { agent_cpu_seconds: agentSeconds, agent_errors: failures, expired_svids: lapses });
+  return costs.set('cluster', { log_entries: commitIndex }).set('agents', {
+    connections_opened: connectionsOpened,
+    agent_cpu_seconds: agentSeconds,
+    agent_errors: failures,
+    expired_svids: lapses,
+  });
 }
 
 /** Sums the increase of each cost over the processes that still run. */
-function subtractCosts(after: Costs, before: Costs): object {
+function subtractCosts(after: Costs, before: Costs): { readonly [name: string]: number } {
   const totals = new Map<string, number>();
   for (const [owner, costs] of after)
     for (const [name, value] of Object.entries(costs))

@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { pause } from '@lockstep/test/support/wait';
@@ -8,7 +9,7 @@ import type { AgentLogin, FleetSettings } from './simulated-agent.ts';
 
 const pollIntervalMs = 200;
 const progressIntervalMs = 10_000;
-const waitMsMax = 300_000;
+const waitMsMax = 1_800_000;
 
 /** The processes that simulate the agents. */
 export class FleetProcesses {
@@ -22,7 +23,9 @@ export class FleetProcesses {
   constructor(count: number, report: (line: string) => void) {
     this.#report = report;
     const program = new URL('agent-process.ts', import.meta.url);
-    this.children = Array.from({ length: count }, () => fork(program, { execArgv: [...nodeJsArguments] }));
+    // An agent's files are in memory, as in /run. On a disk, their fsync calls would delay those of the nodes.
+    const env = { ...process.env, ...(existsSync('/dev/shm') && { TMPDIR: '/dev/shm' }) };
+    this.children = Array.from({ length: count }, () => fork(program, { execArgv: [...nodeJsArguments], env }));
   }
 
   /** Starts all agents as fast as the processes can. */
@@ -41,6 +44,8 @@ export class FleetProcesses {
       svids: sum('svids'),
       lapses: sum('lapses'),
       failures: sum('failures'),
+      connectionsOpened: sum('connectionsOpened'),
+      connectionsOpen: sum('connectionsOpen'),
     };
   }
 

@@ -5,7 +5,6 @@ import { ItemHealth } from '@lockstep/agent/workload/item-health';
 import type { HostSession, WorkloadOptions } from '@lockstep/agent/workload/options';
 import type { ClientOptions } from '@lockstep/client/client';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
-import { shuffle } from '@lockstep/test/support/wait';
 
 export interface FleetSettings {
   readonly connection: ClientOptions;
@@ -20,10 +19,13 @@ export interface AgentLogin {
   readonly name: string;
   readonly roleId: string;
   readonly secretId: string;
+  /** Set if the host is enrolled. */
+  readonly services?: readonly string[];
 }
 
 /** What a workload has received. Times are in milliseconds since the Unix epoch. */
 export interface WorkloadRecord {
+  chainPem: string;
   svidCount: number;
   svidExpiresMs: number;
   /** The number of SVIDs that arrived after their predecessor had expired. */
@@ -47,8 +49,7 @@ const accountSource = { kind: 'secret', path: 'database/creds/fleet' } as const;
 
 /** Starts the agent's own code for connections, logins, renewal, lease checks, subscriptions and reports. It writes no files and opens no sockets. */
 export function startSimulatedAgent(settings: FleetSettings, { name, roleId, secretId }: AgentLogin): SimulatedAgent {
-  // `lockstep agent` also starts at a random address.
-  const connection = { ...settings.connection, addresses: shuffle(settings.connection.addresses, Math.random) };
+  const { connection } = settings;
   const context = openAgentContext({ connection, now: Date.now, log: () => undefined, hostName: name });
   const login = { method: 'approle', roleId: () => roleId, secretId: () => secretId } as const;
   const host = openSession(context.client, { connection, login, onError: () => undefined });
@@ -73,8 +74,9 @@ function buildOptions(host: HostSession, index: number, { readers, leases }: Fle
   };
 }
 
-function startWorkload(context: AgentContext, options: WorkloadOptions): WorkloadRecord {
-  const record: WorkloadRecord = {
+export function createRecord(): WorkloadRecord {
+  return {
+    chainPem: '',
     svidCount: 0,
     svidExpiresMs: 0,
     lapseCount: 0,
@@ -83,7 +85,23 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
     hasLease: false,
     failureCount: 0,
   };
-  let chain = '';
+}
+
+/** Records the arrival of a new SVID. */
+export function recordSvid(
+  record: WorkloadRecord,
+  svid: { readonly chainPem: string; readonly expiresMs: number },
+  bundle: string,
+): void {
+  record.chainPem = svid.chainPem;
+  record.lapseCount += Number(record.svidCount > 0 && record.svidExpiresMs < Date.now());
+  record.svidCount += 1;
+  record.svidExpiresMs = svid.expiresMs;
+  record.bundle = bundle;
+}
+
+function startWorkload(context: AgentContext, options: WorkloadOptions): WorkloadRecord {
+  const record = createRecord();
   const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
     runStep: context.steps.createRunner(),
     getHealth: () =>
@@ -96,12 +114,9 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
       record.secretVersion = Number(credentials.getValue(secretSource)?.fields['version'] ?? 0);
       record.hasLease = credentials.getValue(accountSource) !== undefined;
       const identity = credentials.getSpiffeIdentity();
-      if (identity === undefined || identity.chainPem === chain) return;
-      chain = identity.chainPem;
-      record.lapseCount += Number(record.svidCount > 0 && record.svidExpiresMs < Date.now());
-      record.svidCount += 1;
-      record.svidExpiresMs = identity.expiresMs;
-      record.bundle = requireStringField(credentials.getValue({ kind: 'svid' })?.fields ?? {}, 'trust_bundle');
+      if (identity === undefined || identity.chainPem === record.chainPem) return;
+      const fields = credentials.getValue({ kind: 'svid' })?.fields ?? {};
+      recordSvid(record, identity, requireStringField(fields, 'trust_bundle'));
     },
   });
   return record;

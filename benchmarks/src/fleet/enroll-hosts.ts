@@ -1,0 +1,52 @@
+// Sets up services and hosts as the guides in docs/services do.
+import type { Client, JsonObject } from '@lockstep/client/client';
+import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
+import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { requireStringField } from '@lockstep/test/support/require-string-field';
+import type { AgentLogin } from './simulated-agent.ts';
+
+export const servicesPerGroup = 10;
+
+const ownerPolicy = `
+path "secret/data/fleet*" { capabilities = ["read"] }
+path "database/creds/fleet" { capabilities = ["read"] }
+path "spiffe/trust_bundle/report" { capabilities = ["update", "delete"] }`;
+
+const listServices = (group: string): readonly string[] =>
+  Array.from({ length: servicesPerGroup }, (_, index) => `${group}-service-${index}`);
+
+/** Enables the mounts, and creates the team `shop`, which may place services in any host group. */
+export async function prepareTeam(node: TestNode): Promise<void> {
+  await prepareForServices(node);
+  await node.data('POST', 'sys/policies/acl/shop', { policy: ownerPolicy });
+  await node.data('POST', 'sys/service-owners/shop', { runs_on: [{ hosts: '*' }] });
+}
+
+/** Declares a group's services. Each reads `secret/fleet` and two secrets of its own, and the first has a database account. */
+export async function declareServices(root: Client, group: string): Promise<void> {
+  for (const [index, service] of listServices(group).entries()) {
+    for (const name of ['api', 'key'])
+      await requestOrThrow(root, ['write', `secret/data/fleet/${service}/${name}`, { data: { value: name } }]);
+    const env = {
+      COMMON: 'secret/fleet',
+      API: `secret/fleet/${service}/api`,
+      KEY: `secret/fleet/${service}/key`,
+      ...(index === 0 && { DB: 'database/creds/fleet' }),
+    };
+    await requestOrThrow(root, ['write', `sys/services/${service}`, { owner: 'shop', runs_on: { hosts: group }, env }]);
+  }
+}
+
+/** Sends the requests of `lockstep host invite` and `lockstep agent enroll`. */
+export async function enrollHost(root: Client, group: string, name: string): Promise<AgentLogin> {
+  const write = (path: string, data: JsonObject, token?: string) => requestOrThrow(root, ['write', path, data], token);
+  const invitation = await write(`sys/hosts/groups/${group}/invite`, { name });
+  const { data } = await write('sys/wrapping/unwrap', {}, requireStringField(invitation.data, 'wrapping_token'));
+  const [roleId, secretId] = [requireStringField(data, 'role_id'), requireStringField(data, 'secret_id')];
+  const { auth = {} } = await write('auth/approle/login', { role_id: roleId, secret_id: secretId });
+  const token = requireStringField(auth, 'client_token');
+  await write('sys/hosts/self', { agent_version: 'bench', services: [] }, token);
+  await write('auth/token/revoke-self', {}, token);
+  return { name, roleId, secretId, services: listServices(group) };
+}
