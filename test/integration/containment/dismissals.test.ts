@@ -65,6 +65,13 @@ describe('the containment of an entity that the thief created', () => {
     return { planted: await root.enroll(name), name };
   }
 
+  test('starts with the path that the status lists', async () => {
+    const { name } = await plant('listed');
+    const entities = (await root.contain('listed')).review.items.filter(({ kind }) => kind === 'entity');
+    const { containment } = await root.contain(entities[0]?.path ?? '');
+    expect(containment.id).toBe((await root.contain(name)).containment.id);
+  });
+
   test("counts only with a root token's dismissals", async () => {
     const { planted, name } = await plant('dismissed');
     await planted.ask('secret/data/a');

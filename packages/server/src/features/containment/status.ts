@@ -101,7 +101,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   entity: [
     'review',
-    'This entity has logged in with the same credential, or as a user or role that the principal wrote; for * or a deleted namespace, search the audit log. Contain the entity by the ID in its path, and resolve that containment, with a token that may dismiss this item. Or dismiss this item if it is another client.',
+    'This entity has logged in with the same credential, or as a user or role that the principal wrote; for * or a deleted namespace, search the audit log. Contain the entity, and resolve that containment, with a token that may dismiss this item. Or dismiss this item if it is another client.',
   ],
   change: ['review', 'Check these requests in the audit log, undo what is hostile, and dismiss this item.'],
 };

@@ -137,7 +137,11 @@ export async function findPrincipals(
   input: Secret,
   options: SearchOptions = {},
 ): Promise<readonly ResolvedPrincipal[]> {
-  const given = input.revealText().trim();
+  // The status of a containment lists an entity by its path.
+  const given = input
+    .revealText()
+    .trim()
+    .replace(/^identity\/entity\/id\//, 'entity:');
   const spelling = spellings.find((prefix) => given.startsWith(`${prefix}:`));
   const text = spelling === undefined ? given : given.slice(spelling.length + 1);
   if (text === '') return [];
