@@ -86,7 +86,7 @@ export async function searchObtainable(
       for (const next of actors) queue.push([next, steps]);
       // An administrator can allow itself each request of its namespace.
       for (const { edge, target: next } of target.node.kind === 'namespace' ? crossing : []) {
-        await context.pace();
+        await count();
         const { id } = target.node.scope;
         if (found.has(next) || !isWithin(edge.from.scope, id) || isWithin(next.node.scope, id)) continue;
         const step = describeAdministeredStep(context, edge, next);
