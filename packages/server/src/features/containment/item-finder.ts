@@ -63,6 +63,7 @@ export interface FoundItems {
   readonly items: readonly ContainmentItem[];
   /** The reasons why the items may be incomplete. */
   readonly problems: readonly string[];
+  readonly hasUsedDeletedMount: boolean;
 }
 
 export const tooManyItemsProblem =
@@ -168,6 +169,7 @@ class ItemFinder {
     for await (const item of scanFormerEntities(runtime, tally, entityIds)) this.#add(item);
     const items = [...this.#items.values()];
     return {
+      hasUsedDeletedMount: this.#detachedPaths.size > 0,
       items,
       problems: [...this.#problems, ...this.#summary.listProblems(), ...explainSourceVaultTokens(runtime, containment)],
     };

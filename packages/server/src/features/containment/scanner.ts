@@ -25,6 +25,7 @@ import { listUnwrittenContainments, writeContainmentsBack } from './carryover.ts
 import { CredentialTally, toCredentialList } from './credential-tally.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
+import { explainOutsideTrust } from './outside-logins.ts';
 import { type RevocationResult, revokeMatching } from './revoke-matching.ts';
 import { decodeScannedCredentials } from './status.ts';
 import { countRoom, findContainmentScope, getStore, toFactRecord } from './store.ts';
@@ -195,9 +196,10 @@ export class ContainmentScanner {
   async #storeItems(search: ItemSearch): Promise<readonly string[]> {
     const { runtime } = this.#options;
     const { key, tenant, blockedMs } = search.tally.containment;
-    const { items: found, problems } = await findItems(search);
+    const found = await findItems(search);
+    const problems = [...found.problems, ...(await explainOutsideTrust(search, found))];
     const approvalEndMs = await findApprovalEndMs(runtime, search.tally.containment);
-    const added = await filterYielding(found, ({ id, validUntilMs }) => {
+    const added = await filterYielding(found.items, ({ id, validUntilMs }) => {
       const known = readItem(getStore(runtime), key, id);
       if (known?.blockedMs !== blockedMs) return true;
       // A service that outlasted the block can have obtained later credentials.

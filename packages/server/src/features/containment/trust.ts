@@ -6,12 +6,13 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import { getServicePath } from '@lockstep/service/names';
+import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
 import { outsideLoginProblem } from './item-finder.ts';
-import { findEntityContainment, findItemMount } from './items.ts';
+import { findEntityContainment } from './items.ts';
 import { followedContainmentsMax } from './limits.ts';
+import { listAcceptingNamespaces, mayGrantAccess, mayBeTrustedOutside, outsideTrustProblem } from './outside-logins.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
 import { explainSourceVaultTokens } from './unrevoked-finder.ts';
 
@@ -21,7 +22,7 @@ import { explainSourceVaultTokens } from './unrevoked-finder.ts';
  * @param unstored - Further items of the containment.
  */
 export async function findCompromisedNamespaces(
-  runtime: StateReader,
+  runtime: Runtime,
   call: Call,
   first: Containment,
   unstored: readonly ContainmentItem[],
@@ -40,21 +41,15 @@ export async function findCompromisedNamespaces(
     const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
     await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {
       if (mayGrantAccess(runtime, item)) add(item.namespace, item.lastUsedMs);
+      for (const id of listAcceptingNamespaces(runtime, item)) add(id, item.lastUsedMs);
       if (item.kind !== 'entity' || item.dismissedMs > 0) return;
       const next = findEntityContainment(runtime, item);
       if (next === undefined) add(item.namespace);
       else if (!reached.has(next.key)) reached.set(next.key, next);
     });
+    if (problems.includes(outsideTrustProblem)) add(rootNamespace);
   }
-  return compromised;
-}
-
-/** Reports whether an item can stand for a credential without a link. Even a transit signature can be one, as a JWT. */
-function mayGrantAccess(runtime: StateReader, { kind, mount, mountPath, path }: ContainmentItem): boolean {
-  if (!['change', 'key', 'secret', 'imported-certificate'].includes(kind)) return false;
-  // The logins of a service have links.
-  if ([getServicePath(''), 'cubbyhole/'].some((prefix) => (mountPath + path).startsWith(prefix))) return false;
-  return findItemMount(runtime, mount)?.engine.inventory?.secrets === undefined;
+  return (await mayBeTrustedOutside(runtime, call, compromised)) ? compromised.add(rootNamespace) : compromised;
 }
 
 /** Returns the `operatorLevel` of the caller's dismissals and releases. A root token lies above the root namespace. */
@@ -77,7 +72,7 @@ export function isTrusted(
 
 /** @throws {LockstepError} `denied` if the principal may control the caller. */
 export async function requireTrustedOperator(
-  runtime: StateReader,
+  runtime: Runtime,
   call: Call,
   containment: Containment,
   unstored: readonly ContainmentItem[],

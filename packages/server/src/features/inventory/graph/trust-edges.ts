@@ -61,11 +61,16 @@ export async function* iterateTrustEdges(
   }
 }
 
-/** Reports whether a login outside a namespace and its descendants accepts one of their credentials. No other edge leaves them. */
+/**
+ * Reports whether a login outside a namespace and its descendants accepts one of their credentials. No other edge leaves them.
+ *
+ * @param mayHaveDeletedKeys - True if any static key of a login may have been theirs.
+ */
 export async function isTrustedElsewhere(
   context: EdgeContext,
   home: Scope,
   count: () => Promise<void>,
+  mayHaveDeletedKeys = false,
 ): Promise<boolean> {
   if (isWithin(context.top, home.id)) return false;
   for await (const scope of scanScopes(context.runtime, context.top)) {
@@ -73,6 +78,7 @@ export async function isTrustedElsewhere(
     if (isWithin(scope, home.id)) continue;
     for (const trust of (await context.readOnce(readTrusts, scope)).values()) {
       await count();
+      if (mayHaveDeletedKeys && trust.hasStaticKeys === true) return true;
       for (const issuer of await findIssuers(context, scope, trust)) if (isWithin(issuer.scope, home.id)) return true;
     }
   }

@@ -1,0 +1,106 @@
+// Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
+import { readScan } from '@lockstep/auth/token/containment/records';
+import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { filterYielding } from '@lockstep/contract/work-budget';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { getServicePath } from '@lockstep/service/names';
+import { useResolutionMs } from '../../apply/inventory/limits.ts';
+import { pluginEngines } from '../../apply/plugins/engine.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { findScope, getRoutingState, readScope, rootScope } from '../../request/scope.ts';
+import { scanScopes } from '../inventory/credentials.ts';
+import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
+import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
+import { createJobContext } from '../inventory/reports/run-report.ts';
+import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
+import type { FoundItems, ItemSearch } from './item-finder.ts';
+import { findItemMount, listItemMounts } from './items.ts';
+import { getStore, isSpared } from './store.ts';
+
+export const outsideTrustProblem =
+  "A login outside this namespace may trust one of its keys, and its uses are not listed. Ask the cluster's operators to check such logins.";
+
+/** Reports whether an item can stand for a credential without a link. Even a transit signature can be one, as a JWT. */
+export function mayGrantAccess(runtime: StateReader, { kind, mount, mountPath, path }: ContainmentItem): boolean {
+  if (!['change', 'key', 'secret', 'imported-certificate'].includes(kind)) return false;
+  // The logins of a service have links.
+  if ([getServicePath(''), 'cubbyhole/'].some((prefix) => (mountPath + path).startsWith(prefix))) return false;
+  return findItemMount(runtime, mount)?.engine.inventory?.secrets === undefined;
+}
+
+/** Lists an item's namespace and its ancestors, if their auth methods may accept its external credential. */
+export function listAcceptingNamespaces(runtime: StateReader, item: ContainmentItem): readonly string[] {
+  const kinds = listAcceptingMethods(runtime, item);
+  const scope = kinds.length === 0 ? undefined : findScope(runtime, NamespaceId(item.namespace));
+  return (scope === undefined ? [] : [...scope.ancestors, scope.id]).filter((id) =>
+    readMountTable(getRoutingState(runtime, readScope(runtime, id).mounts)).mounts.some(
+      ({ path, kind, plugin }) => path.startsWith('auth/') && (plugin !== undefined || kinds.includes(kind)),
+    ),
+  );
+}
+
+function listAcceptingMethods(runtime: StateReader, { kind, mount }: ContainmentItem): readonly string[] {
+  const engine = findItemMount(runtime, mount)?.engine;
+  if (engine === pluginEngines.secret.token) return ['aws', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc'];
+  const isAws = engine === undefined ? ['aws-session', 'static-account'].includes(kind) : engine.kind === 'aws';
+  return isAws && engine?.class !== 'auth' ? ['aws'] : [];
+}
+
+/**
+ * Reports whether a login outside some namespaces and their descendants trusts one of their issuers, or the search is incomplete.
+ *
+ * @param mayHaveDeletedKeys - True if every login with static keys counts.
+ */
+export async function mayBeTrustedOutside(
+  runtime: Runtime,
+  job: Pick<Call, 'now' | 'signal'>,
+  namespaces: ReadonlySet<string>,
+  mayHaveDeletedKeys = false,
+): Promise<boolean> {
+  if (namespaces.size === 0 || namespaces.has(rootNamespace)) return false;
+  const context = createJobContext(runtime, job, rootScope);
+  let isFound = false;
+  const isComplete = await runtime.withoutTracking(() =>
+    searchWithinLimits(context, async (count) => {
+      for (const id of namespaces) {
+        const scope = findScope(runtime, NamespaceId(id));
+        if (scope === undefined || scope.ancestors.some((ancestor) => namespaces.has(ancestor))) continue;
+        isFound ||= await isTrustedElsewhere(context.graph, scope, count, mayHaveDeletedKeys);
+      }
+    }),
+  );
+  return isFound || !isComplete;
+}
+
+/** Returns a problem if the principal may control an issuer that a login outside trusts. It stays, because the thief can end that trust. */
+export async function explainOutsideTrust(search: ItemSearch, found: FoundItems): Promise<readonly string[]> {
+  const { runtime, call, tally } = search;
+  const { containment, scope } = tally;
+  if (scope.id === rootNamespace) return [];
+  if (readScan(getStore(runtime), containment.key).problems.includes(outsideTrustProblem)) return [outsideTrustProblem];
+  const counts = (item: ContainmentItem): boolean =>
+    (item.kind === 'entity' || mayGrantAccess(runtime, item)) &&
+    !isSpared(runtime, containment, item.lastUsedMs || containment.blockedMs);
+  if (found.problems.length === 0 && (await filterYielding(found.items, counts)).length === 0) return [];
+  const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
+  return (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys))
+    ? [outsideTrustProblem]
+    : [];
+}
+
+/** Reports whether any caller has deleted or overwritten a transit key or an issuer during the principal's lifetime. */
+async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
+  const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
+  for await (const scope of scanScopes(runtime, tally.scope))
+    for (const mount of listItemMounts(runtime, scope)) {
+      if (!['pki', 'transit'].includes(mount.engine.kind)) continue;
+      for await (const { path, capability, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
+        const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
+        if (lastMs > fromMs && pattern.test(path.slice(mount.path.length))) return true;
+      }
+    }
+  return false;
+}
