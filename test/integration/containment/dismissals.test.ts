@@ -155,6 +155,16 @@ describe('a token of a source Vault', () => {
     return root.with({ token: 'hvs.stolen' });
   }
 
+  test('that is first accepted after the scan can neither dismiss the evidence nor complete it', async () => {
+    await root.enroll('migrated');
+    expect((await root.contain('migrated')).is_resolved).toBe(true);
+    const thief = await acceptSourceToken();
+    await thief.ask('secret/data/a');
+    expect.soft(await dismissAll(thief, 'migrated')).toBe(403);
+    await thief.ask('sys/forwarding', 'DELETE');
+    expect(await isResolved('migrated')).toBe(false);
+  });
+
   test('keeps the evidence of a repeated containment incomplete, although it is no longer accepted', async () => {
     await root.enroll('repeated');
     await (await acceptSourceToken()).ask('secret/data/a');
@@ -166,13 +176,12 @@ describe('a token of a source Vault', () => {
     expect(await isResolved('repeated')).toBe(true);
   });
 
-  test('that is first accepted after the scan can neither dismiss the evidence nor complete it', async () => {
-    await root.enroll('migrated');
-    expect((await root.contain('migrated')).is_resolved).toBe(true);
+  test('that was accepted only before the containment makes the evidence incomplete', async () => {
+    await root.enroll('erased');
     const thief = await acceptSourceToken();
     await thief.ask('secret/data/a');
-    expect.soft(await dismissAll(thief, 'migrated')).toBe(403);
     await thief.ask('sys/forwarding', 'DELETE');
-    expect(await isResolved('migrated')).toBe(false);
+    node.advance(120_000);
+    expect((await root.contain('erased')).evidence.is_complete).toBe(false);
   });
 });

@@ -7,7 +7,6 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { resolveServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
-import { sourceVaultUseIntervalMs } from '../migration/limits.ts';
 import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
@@ -81,15 +80,14 @@ export async function hasLaterImport(runtime: StateReader, containment: Containm
   return false;
 }
 
-/** Returns a problem if the cluster has accepted the tokens of a source Vault during a containment. They have no links. */
+/** Returns a problem if the cluster accepts the tokens of a source Vault, or has ever accepted one. Any can be the principal's. */
 export function explainSourceVaultTokens(runtime: StateReader, containment: Containment): readonly string[] {
-  const { kind, key, blockedMs, release } = containment;
+  const { kind, key } = containment;
   if (kind === 'token' || parseContainmentKey(key).namespace !== rootNamespace) return [];
   const state = getScanState(runtime, clusterMounts.forwarding);
-  const { timeMs = 0 } = readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) ?? {};
   const wasAccepted =
     readScan(getStore(runtime), key).problems.includes(sourceVaultProblem) ||
-    (release === undefined && timeMs + sourceVaultUseIntervalMs + runtime.time.offsetMs > blockedMs);
+    readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) !== undefined;
   return wasAccepted || readSourceVaultConfig(state)?.isTrusted === true ? [sourceVaultProblem] : [];
 }
 
