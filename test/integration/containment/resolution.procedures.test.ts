@@ -192,3 +192,14 @@ test('a restore keeps the items, and lists the certificates that it may have for
   expect.soft(listPaths(valid_elsewhere)).toContain('pki/issue/web');
   expect(evidence.problems.join()).toContain('on no CRL');
 });
+
+test('a password that a restore has forgotten is no replacement', async () => {
+  await root.hire('forgetful');
+  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  await root.ask('auth/userpass/users/forgetful', { password: 'stolen' });
+  await root.obtain('auth/userpass/login/forgetful', { password: 'stolen' });
+  await root.ask('sys/storage/raft/snapshot', bytes);
+  await root.contain('forgetful');
+  await root.ask('auth/userpass/users/forgetful', { password: 'stolen' });
+  expect(listPaths((await root.readStatus('forgetful')).replace)).toContain('auth/userpass/users/forgetful');
+});

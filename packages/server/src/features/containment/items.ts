@@ -153,9 +153,13 @@ export function listLoginItems(
   // Only an entity's aliases lead to its users and roles, so this item needs a dismissal. A service has no credential.
   if (containment.kind === 'login' && containment.name.split('/')[1]?.startsWith(serviceAliasPrefix) !== true)
     return [createItem(runtime, { scope, mount: undefined }, { ...common, path: containment.name || 'login:*' })];
+  // A rollback can forget a stolen credential, which would count as new when it is set again.
+  const { rollback, time } = runtime;
+  const mayHaveForgotten = rollback.index > 0 && rollback.timeMs + time.offsetMs >= containment.createdMs;
+  const fields = mayHaveForgotten ? { ...common, revision: '' } : common;
   return listLogins(runtime, scope, containment)
     .filter(({ needsReplacement }) => needsReplacement)
-    .map(({ mount, name, path = `login/${name}` }) => createItem(runtime, { scope, mount }, { ...common, path, name }));
+    .map(({ mount, name, path = `login/${name}` }) => createItem(runtime, { scope, mount }, { ...fields, path, name }));
 }
 
 export function listItemMounts(runtime: StateReader, { mounts }: Scope): readonly ItemMount[] {
