@@ -49,7 +49,7 @@ export async function dismissItems(
   requireAuthority(runtime, call, containment);
   const { key, blockedMs } = containment;
   const operatorLevel = findTrustLevel(runtime, call);
-  const { problems } = await requireScan(runtime, containment);
+  const { problems } = await requireScan(runtime, call, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   requireUnlistedCaller(call, containment, stored);
@@ -95,7 +95,7 @@ export async function dismissItems(
 
 /** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */
 export async function rotateAccounts(runtime: Runtime, call: Call, containment: Containment): Promise<RotateResponse> {
-  await requireScan(runtime, containment);
+  await requireScan(runtime, call, containment);
   const endMs = Math.min(performance.now() + rotationDurationMsMax, call.deadline);
   const listed = (await listItems(runtime, containment)).filter(({ kind }) => kind === 'static-account');
   const accounts = await filterOpenItems(runtime, call, listed);
@@ -141,7 +141,7 @@ export async function release(
   const { key } = containment;
   if (containment.release !== undefined)
     return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
-  const { isFinished } = await checkScan(runtime, containment, readScan(call.state, key));
+  const { isFinished } = await checkScan(runtime, call, containment, readScan(call.state, key));
   if (!isFinished)
     throw new LockstepError(
       'failed-precondition',
@@ -201,8 +201,8 @@ function requireUnlistedCaller(
     );
 }
 
-async function requireScan(runtime: Runtime, containment: Containment): ReturnType<typeof checkScan> {
-  const scan = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
+async function requireScan(runtime: Runtime, call: Call, containment: Containment): ReturnType<typeof checkScan> {
+  const scan = await checkScan(runtime, call, containment, readScan(getStore(runtime), containment.key));
   if (scan.scannedMs > 0) return scan;
   throw new LockstepError(
     'failed-precondition',

@@ -31,12 +31,12 @@ import { isPublished } from './certificate-items.ts';
 import { findLateItems } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
-import { explainSourceVaultTokens, hasLaterImport } from './unrevoked-finder.ts';
+import { hasLaterImport } from './later-imports.ts';
+import { explainSourceVaultTokens } from './unrevoked-finder.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
 
-type StatusReader = StateReader & Pick<Runtime, 'carriedContainments'>;
 type ListName = 'valid_elsewhere' | 'replace' | 'review';
 type ScannedCredentials = Pick<json.ContainmentStatus, 'ending' | 'spared' | 'revoked'>;
 type Page = { readonly offset: number; readonly limit: number };
@@ -124,10 +124,10 @@ export async function readStatus(
   const lists = await formatLists(runtime, call, [...open], page);
   const closed = items.filter((item) => item.dismissedMs === 0 && !open.has(item));
   const suspended = await listSuspendedServices(runtime, call, containment, items);
-  const scan = await checkScan(runtime, containment, stored);
+  const scan = await checkScan(runtime, call, containment, stored);
   const hasScan = scan.scannedMs > 0;
   const problems = hasScan ? scan.problems : ['The first scan has not finished.'];
-  const accepted = await findAcceptance(runtime, containment, problems);
+  const accepted = await findAcceptance(runtime, call, containment, problems);
   const dismissed = items.filter(({ id, dismissedMs }) => dismissedMs > 0 && id !== evidenceItemId);
   const credentials = decodeScannedCredentials(hasScan ? scan : { credentialsJson: '' });
   const hasEvidence = problems.length === 0 || accepted !== undefined;
@@ -165,7 +165,8 @@ export async function readStatus(
 
 /** Returns a stored scan as pending if it does not cover the services, or with a problem if no scan will follow. */
 export async function checkScan(
-  runtime: StatusReader,
+  runtime: Runtime,
+  call: Call,
   containment: Containment,
   stored: ContainmentScan,
 ): Promise<ContainmentScan> {
@@ -173,7 +174,7 @@ export async function checkScan(
   const loss = `A restore has lost items of the lists (${lost}). Find the principal's requests in the audit log.`;
   const scan = { ...stored, problems: [...stored.problems] };
   if (lost > 0 && !containment.isArchived) scan.problems.push(loss);
-  if (await hasLaterImport(runtime, containment))
+  if (await hasLaterImport(runtime, call, containment))
     scan.problems.push('Leases or certificates were imported after the scan. Repeat the containment to list them.');
   scan.problems.push(...explainSourceVaultTokens(runtime, containment).filter((one) => !scan.problems.includes(one)));
   const names = await listUnscannedServices(runtime, containment);
@@ -193,7 +194,7 @@ export function decodeScannedCredentials({
 
 /** Counts the item of an entity as closed once the entity is contained. */
 export async function filterOpenItems(
-  runtime: EngineRunner & StatusReader,
+  runtime: EngineRunner & StateReader,
   call: Call,
   items: readonly ContainmentItem[],
 ): Promise<readonly ContainmentItem[]> {
@@ -250,9 +251,10 @@ async function findDependencies(
   if (compareAuthority(runtime, call, containment) > 0) return undefined;
   const counts = (action: Pick<ContainmentItem, 'operatorLevel'> | undefined): boolean =>
     action !== undefined && isTrusted(runtime, containment, action, compromised);
-  const { isFinished, problems } = await checkScan(runtime, containment, readScan(getStore(runtime), containment.key));
+  const scan = readScan(getStore(runtime), containment.key);
+  const { isFinished, problems } = await checkScan(runtime, call, containment, scan);
   if (!isFinished || (containment.release !== undefined && !counts(containment.release))) return undefined;
-  if (problems.length > 0 && !counts(await findAcceptance(runtime, containment, problems))) return undefined;
+  if (problems.length > 0 && !counts(await findAcceptance(runtime, call, containment, problems))) return undefined;
   const visible = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
   const stored = visible.map((item) => (item.dismissedMs === 0 || counts(item) ? item : withoutDismissal(item)));
   const late = await findLateItems(runtime, call, containment, { stored, flushMembers });
@@ -268,14 +270,15 @@ function listEntityContainments(runtime: StateReader, items: readonly Containmen
 
 /** Returns the dismissal of `problems`, unless a scan or an import has followed it. Their problems can have the same text. */
 async function findAcceptance(
-  runtime: StateReader,
+  runtime: Runtime,
+  call: Call,
   containment: Containment,
   problems: readonly string[],
 ): Promise<ContainmentItem | undefined> {
   const [state, { key }] = [getStore(runtime), containment];
   const [item, index] = [readItem(state, key, evidenceItemId), state.version(itemsPrefix(key) + evidenceItemId)];
   if (item?.revision !== problems.join('\n') || index < state.version(scanPrefix + key)) return undefined;
-  return (await hasLaterImport(runtime, containment, index)) ? undefined : item;
+  return (await hasLaterImport(runtime, call, containment, index)) ? undefined : item;
 }
 
 /** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */

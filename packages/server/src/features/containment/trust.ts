@@ -8,9 +8,11 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { getServicePath } from '@lockstep/service/names';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { Runtime } from '../../request/runtime.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
 import { outsideLoginProblem } from './item-finder.ts';
 import { findEntityContainment, findItemMount } from './items.ts';
+import { hasLaterImport } from './later-imports.ts';
 import { followedContainmentsMax } from './limits.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
 import { explainSourceVaultTokens } from './unrevoked-finder.ts';
@@ -21,7 +23,7 @@ import { explainSourceVaultTokens } from './unrevoked-finder.ts';
  * @param unstored - Further items of the containment.
  */
 export async function findCompromisedNamespaces(
-  runtime: StateReader,
+  runtime: Runtime,
   call: Call,
   first: Containment,
   unstored: readonly ContainmentItem[],
@@ -37,6 +39,7 @@ export async function findCompromisedNamespaces(
     const { scannedMs, problems } = readScan(getStore(runtime), key);
     if (scannedMs === 0 || problems.length + explainSourceVaultTokens(runtime, containment).length > 0)
       add(problems.includes(outsideLoginProblem) ? rootNamespace : parseContainmentKey(key).namespace);
+    else if (await hasLaterImport(runtime, call, containment)) add(parseContainmentKey(key).namespace);
     const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
     await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {
       if (mayGrantAccess(runtime, item)) add(item.namespace, item.lastUsedMs);
@@ -77,7 +80,7 @@ export function isTrusted(
 
 /** @throws {LockstepError} `denied` if the principal may control the caller. */
 export async function requireTrustedOperator(
-  runtime: StateReader,
+  runtime: Runtime,
   call: Call,
   containment: Containment,
   unstored: readonly ContainmentItem[],

@@ -11,17 +11,16 @@ import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
-import { containmentPrefix, parseContainmentKey, readScan, scanPrefix } from '@lockstep/auth/token/containment/records';
+import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
-import { MountId, rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace } from '@lockstep/contract/ids';
 import {
   readSourceVaultConfig,
   readSourceVaultUse,
   sourceVaultUseKey,
 } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { lastImportKey } from '@lockstep/contract/take-over';
-import { findContainmentScope, getStore } from './store.ts';
+import { getStore } from './store.ts';
 import type { UseSummary } from './use-summary.ts';
 
 interface UnrevokedSearch {
@@ -66,18 +65,6 @@ export async function* findUnrevoked(
         yield item;
     }
   }
-}
-
-/** Reports whether leases or certificates were imported that the containment's scans may not have seen, after the log index `afterIndex`. */
-export async function hasLaterImport(runtime: StateReader, containment: Containment, afterIndex = 0): Promise<boolean> {
-  const { kind, key, release, isArchived } = containment;
-  const top = kind === 'token' || isArchived ? undefined : findContainmentScope(runtime, containment);
-  // A scan follows each write of the record, except its release.
-  const scannedIndex = getStore(runtime).version((release === undefined ? containmentPrefix : scanPrefix) + key);
-  for await (const scope of top === undefined ? [] : scanScopes(runtime, top))
-    for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts)
-      if (getScanState(runtime, MountId(id)).version(lastImportKey) > Math.max(scannedIndex, afterIndex)) return true;
-  return false;
 }
 
 /** Returns a problem if the cluster accepts the tokens of a source Vault, or has ever accepted one. Any can be the principal's. */
