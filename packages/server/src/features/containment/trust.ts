@@ -11,6 +11,7 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
 import { outsideLoginProblem } from './item-finder.ts';
 import { findEntityContainment } from './items.ts';
+import { hasLaterImport } from './later-imports.ts';
 import { followedContainmentsMax } from './limits.ts';
 import { listAcceptingNamespaces, mayGrantAccess, mayBeTrustedOutside, outsideTrustProblem } from './outside-logins.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
@@ -38,6 +39,7 @@ export async function findCompromisedNamespaces(
     const { scannedMs, problems } = readScan(getStore(runtime), key);
     if (scannedMs === 0 || problems.length + explainSourceVaultTokens(runtime, containment).length > 0)
       add(problems.includes(outsideLoginProblem) ? rootNamespace : parseContainmentKey(key).namespace);
+    else if (await hasLaterImport(runtime, call, containment)) add(parseContainmentKey(key).namespace);
     const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
     await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {
       if (mayGrantAccess(runtime, item)) add(item.namespace, item.lastUsedMs);

@@ -7,22 +7,20 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { resolveServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
-import { sourceVaultUseIntervalMs } from '../migration/limits.ts';
 import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
 import type { UnlinkedCredentials } from './unlinked-credentials.ts';
-import { containmentPrefix, parseContainmentKey, readScan, scanPrefix } from '@lockstep/auth/token/containment/records';
+import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
-import { MountId, rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace } from '@lockstep/contract/ids';
 import {
   readSourceVaultConfig,
   readSourceVaultUse,
   sourceVaultUseKey,
 } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { lastImportKey } from '@lockstep/contract/take-over';
-import { findContainmentScope, getStore } from './store.ts';
+import { getStore } from './store.ts';
 import type { UseSummary } from './use-summary.ts';
 
 interface UnrevokedSearch {
@@ -69,27 +67,14 @@ export async function* findUnrevoked(
   }
 }
 
-/** Reports whether leases or certificates were imported that the containment's scans may not have seen, after the log index `afterIndex`. */
-export async function hasLaterImport(runtime: StateReader, containment: Containment, afterIndex = 0): Promise<boolean> {
-  const { kind, key, release, isArchived } = containment;
-  const top = kind === 'token' || isArchived ? undefined : findContainmentScope(runtime, containment);
-  // A scan follows each write of the record, except its release.
-  const scannedIndex = getStore(runtime).version((release === undefined ? containmentPrefix : scanPrefix) + key);
-  for await (const scope of top === undefined ? [] : scanScopes(runtime, top))
-    for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts)
-      if (getScanState(runtime, MountId(id)).version(lastImportKey) > Math.max(scannedIndex, afterIndex)) return true;
-  return false;
-}
-
-/** Returns a problem if the cluster has accepted the tokens of a source Vault during a containment. They have no links. */
+/** Returns a problem if the cluster accepts the tokens of a source Vault, or has ever accepted one. Any can be the principal's. */
 export function explainSourceVaultTokens(runtime: StateReader, containment: Containment): readonly string[] {
-  const { kind, key, blockedMs, release } = containment;
+  const { kind, key } = containment;
   if (kind === 'token' || parseContainmentKey(key).namespace !== rootNamespace) return [];
   const state = getScanState(runtime, clusterMounts.forwarding);
-  const { timeMs = 0 } = readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) ?? {};
   const wasAccepted =
     readScan(getStore(runtime), key).problems.includes(sourceVaultProblem) ||
-    (release === undefined && timeMs + sourceVaultUseIntervalMs + runtime.time.offsetMs > blockedMs);
+    readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) !== undefined;
   return wasAccepted || readSourceVaultConfig(state)?.isTrusted === true ? [sourceVaultProblem] : [];
 }
 
