@@ -190,5 +190,8 @@ describe('a token of a source Vault', () => {
     await thief.ask('sys/forwarding', 'DELETE');
     node.advance(120_000);
     expect((await root.contain('erased')).evidence.is_complete).toBe(false);
+    node.advance(2 * 3_600_000);
+    await root.enroll('later');
+    expect((await root.contain('later')).evidence.problems.join()).not.toContain('source Vault');
   });
 });

@@ -7,6 +7,7 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../../request/scope.ts';
 import { resolveServiceLinks } from '../../request/service-links.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { sourceVaultUseIntervalMs } from '../migration/limits.ts';
 import type { CredentialTally } from './credential-tally.ts';
 import { findItemMount, type ItemDraft } from './items.ts';
 import { describeLease } from './lease-items.ts';
@@ -67,14 +68,15 @@ export async function* findUnrevoked(
   }
 }
 
-/** Returns a problem if the cluster accepts the tokens of a source Vault, or has ever accepted one. Any can be the principal's. */
+/** Returns a problem if the cluster accepts the tokens of a source Vault, or has accepted one in the principal's lifetime. */
 export function explainSourceVaultTokens(runtime: StateReader, containment: Containment): readonly string[] {
-  const { kind, key } = containment;
+  const { kind, key, createdMs } = containment;
   if (kind === 'token' || parseContainmentKey(key).namespace !== rootNamespace) return [];
   const state = getScanState(runtime, clusterMounts.forwarding);
+  const use = readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' }));
   const wasAccepted =
     readScan(getStore(runtime), key).problems.includes(sourceVaultProblem) ||
-    readSourceVaultUse(state, sourceVaultUseKey({ kind: 'token', mount: '' })) !== undefined;
+    (use !== undefined && use.timeMs + sourceVaultUseIntervalMs + runtime.time.offsetMs >= createdMs);
   return wasAccepted || readSourceVaultConfig(state)?.isTrusted === true ? [sourceVaultProblem] : [];
 }
 
