@@ -1,6 +1,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { Level } from 'level';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -34,7 +35,30 @@ const expectedError = (reason: string): object => ({
   ),
 });
 
+/** Leaves a database without records, as a crash does while the log is being created. */
+async function replaceWithEmptyLog(): Promise<void> {
+  rmSync(folder('log'), { recursive: true });
+  const database = new Level(folder('log'));
+  await database.open();
+  await database.close();
+}
+
 describe('a node refuses to start', () => {
+  test('if its log has no records, unless the node has never run', async () => {
+    await replaceWithEmptyLog();
+    await expect(node.start()).rejects.toThrow('holds no log');
+    rmSync(folder('NODE'));
+    await expect(node.start()).rejects.toMatchObject(expectedError('its log is gone'));
+    rmSync(folder('state'), { recursive: true });
+    rmSync(folder('log'), { recursive: true });
+    // This file ends the first start after the state has been created.
+    writeFileSync(folder('log'), '');
+    await expect(node.open()).rejects.toThrow('EEXIST');
+    await replaceWithEmptyLog();
+    await node.open();
+    expect(existsSync(folder('NODE'))).toBe(true);
+  });
+
   test('while its log is missing, and starts once it is restored', async () => {
     renameSync(folder('log'), folder('..', 'log-elsewhere'));
     for (let attempt = 0; attempt < 2; attempt++)

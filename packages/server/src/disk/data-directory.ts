@@ -106,9 +106,20 @@ export class DataDirectory {
     if (this.isStateMissing) throw this.#incompleteError('its state is gone');
   }
 
+  /** Opens the log with `open`. Returns undefined if there is none, or if the first start ended before its first record. */
+  async openExistingLog<Log>(open: () => Promise<Log>): Promise<Log | undefined> {
+    try {
+      return this.hasLog ? await open() : undefined;
+    } catch (error) {
+      if (this.#stamp === undefined && error instanceof LockstepError && error.code === 'not-initialized')
+        return undefined;
+      throw error;
+    }
+  }
+
   /** Returns whether a new log may be created. Throws if `state` shows that a log existed and was lost. */
   canCreateLog(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
-    if (this.hasLog) return false;
+    if (this.#stamp !== undefined) return false;
     // If the state database has data but there is no Raft log, the log was lost. An empty state database is harmless:
     // it can be left by an interrupted first start.
     if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#incompleteError('its log is gone');

@@ -141,7 +141,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const logParts = { ...dependencies, directory };
   // Open the Raft log before the state database, to learn whether this node has peers. A corrupt database can be
   // replaced only from a peer.
-  const existingLog = directory.hasLog ? await openRaftLog(logParts, false, driverResources) : undefined;
+  const existingLog = await directory.openExistingLog(() => openRaftLog(logParts, false, driverResources));
   const isMultiNode = hasPeers(config, existingLog);
   if (!isMultiNode) directory.requireState();
   // These callbacks do nothing until consensus has started.
