@@ -101,6 +101,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   client: [],
   // The agent runs on workloads' machines, without server code or native modules.
   agent: [
+    'contract/revalidation',
     'client',
     'contract/cpu-time.fixture',
     'contract/duration',

@@ -25,6 +25,8 @@ export interface AppliedOutcome<Data = JsonObject> {
   /** Body of a non-JSON response, such as a CRL or PEM file. */
   readonly raw?: Uint8Array;
   readonly warnings?: readonly string[];
+  /** Over HTTP, the entity tag of a KV secret or a service. `sys/revalidate` reports whether it is still current. */
+  readonly etag?: string;
   /** Address of the responding node, as listed in `ClientOptions`. */
   readonly address: string;
 }

@@ -225,6 +225,7 @@ export function parseResponse<Data>(
     data: (isEnveloped ? (parsed.data ?? {}) : parsed) as Data,
     ...(parsed.auth === undefined || parsed.auth === null ? {} : { auth: parsed.auth }),
     ...(warnings.length === 0 ? {} : { warnings }),
+    ...(headers.etag === undefined ? {} : { etag: headers.etag }),
     ...(parsed.wrap_info === undefined || parsed.wrap_info === null
       ? {}
       : { wrapped: parseWrapInfo(parsed.wrap_info) }),

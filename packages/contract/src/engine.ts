@@ -5,6 +5,7 @@ import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { DelegatedRequest, DelegationClient, ParentFact } from './delegation.ts';
+import { type DecisionEncoder, encodeDecision } from './encode-decision.ts';
 import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
 import { oldestFactVersion } from './fact-version.ts';
@@ -16,7 +17,7 @@ import type { NodeEnvironment } from './node-environment.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
 import type { MfaRequirement } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
-import { type ScheduledJob, type TimerClass, findTimerRule, type TimerRule } from './scheduled-job.ts';
+import { type ScheduledJob, findTimerRule, type TimerRule } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -81,6 +82,8 @@ export interface Reply {
   readonly credentialAccessor?: string;
   /** How long a client may cache an unleased value. Returned as `lease_duration` with an empty `lease_id`. */
   readonly refreshSeconds?: number;
+  /** The HTTP entity tag of what was read (RFC 9110, section 8.8.3). Set it in a route that has `revalidate`. */
+  readonly etag?: string;
 }
 
 /** The response to a login or token request, in the shape of Vault's `auth` object. */
@@ -438,6 +441,11 @@ export interface Route<Fact> extends RouteDeclaration {
    * request is invalid. After an empty string, a verified login counts for the role that it passed to `noteLogin`.
    */
   readonly findLoginRole: ((state: ReadableState, fields: never) => string) | undefined;
+  /**
+   * Returns the `etag` and `revision` that a read would have now, or throws as the read would. It lets a client ask
+   * `sys/revalidate` instead of repeating the read. The tag must not derive from a secret value.
+   */
+  readonly revalidate: ((call: Call, fields: never) => Validator) | undefined;
   /** Excludes the route from its engine's {@link EngineSpec.isWorkerSafe}. */
   readonly needsMainThread: boolean;
   /** Also requires the `sudo` capability. */
@@ -464,6 +472,12 @@ export interface Route<Fact> extends RouteDeclaration {
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
+/** Identifies the result of a read without disclosing it. */
+export interface Validator {
+  readonly etag: string;
+  readonly revision?: SecretRevision;
+}
+
 /**
  * - `revocation`: the route lists, looks up or revokes credentials. It serves tokens of namespaces above the lock, and
  *   only the policies of those namespaces apply.
@@ -473,13 +487,14 @@ export type LockExemption = 'revocation' | 'unlock';
 
 /** The declaration of a {@link Route}. Its `fields` determine the handler's input type. Flags default to false. */
 export interface RouteDefinition<Fact, S extends Fields>
-  extends Partial<Omit<Route<Fact>, 'exists' | 'findLoginRole' | 'handle'>> {
+  extends Partial<Omit<Route<Fact>, 'exists' | 'findLoginRole' | 'revalidate' | 'handle'>> {
   readonly operation: Operation;
   readonly path: string;
   readonly summary: string;
   readonly fields: S;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
+  readonly revalidate?: (call: Call, fields: FieldValues<S>) => Validator;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -511,6 +526,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     form: definition.form,
     exists: definition.exists,
     findLoginRole: definition.findLoginRole,
+    revalidate: definition.revalidate,
     needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,
     isPublic: definition.isPublic ?? false,
@@ -752,25 +768,5 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     ...(handleDelegated === undefined
       ? {}
       : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),
-  };
-}
-
-type DecisionEncoder<Fact> = (
-  call: Call,
-  decision: Decision<Fact>,
-  timer?: TimerClass,
-) => EncodedDecision | Promise<EncodedDecision>;
-
-function encodeDecision<Fact>(
-  decision: Decision<Fact>,
-  codec: Codec<Fact>,
-  encodeStep: DecisionEncoder<Fact>,
-): EncodedDecision {
-  const { effect, facts = [], completionFacts, ...rest } = decision;
-  return {
-    ...rest,
-    facts: facts.map((fact) => codec.encode(fact)),
-    ...(completionFacts === undefined ? {} : { completionFacts: completionFacts.map((fact) => codec.encode(fact)) }),
-    ...(effect === undefined ? {} : { effect: async (call) => encodeStep(call, await effect(call)) }),
   };
 }

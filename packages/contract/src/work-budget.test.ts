@@ -50,3 +50,12 @@ test('yields to the event loop between slow items', async () => {
   });
   expect(order).toEqual(['a', 'other', 'b']);
 });
+
+test('counts nested synchronous budgets toward the total of the enclosing one', async () => {
+  const steps = Array.from({ length: cpuNanosecondsPerRequestMax / cpuNanosecondsBetweenYieldsMax });
+  const work = (): void => {
+    for (const _ of steps) withWorkBudgetSync(step);
+    chargeWorkBudget('testing', 1);
+  };
+  await expect(withWorkBudget(work)).rejects.toThrow('exceeds its work budget');
+});

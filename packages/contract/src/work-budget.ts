@@ -43,12 +43,14 @@ export async function withWorkBudget<T>(work: () => T | Promise<T>): Promise<T> 
   }
 }
 
-/** The synchronous form of `withWorkBudget`. */
+/** The synchronous form of `withWorkBudget`. Its work also counts toward the total of an enclosing budget. */
 export function withWorkBudgetSync<T>(work: () => T): T {
   const budget = openBudget();
   try {
     return current.run(budget, work);
   } finally {
+    const enclosing = current.getStore();
+    if (enclosing !== undefined) enclosing.total += budget.total;
     closeBudget(budget);
   }
 }

@@ -29,7 +29,7 @@ import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
 import { listWithMetadata, listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
-import { readSecret, readSubkeys } from './read-secret.ts';
+import { readSecret, readSubkeys, revalidateSecret } from './read-secret.ts';
 import { readMetadata } from './records.ts';
 import { buildRecursiveListReply } from './replies.ts';
 import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetadata } from './secret-metadata.ts';
@@ -76,6 +76,7 @@ const secretRoutes: readonly Route<KvFact>[] = [
     ...disclosesSecret('data/'),
     summary: 'Read a version of a secret',
     fields: { path: pathField, version },
+    revalidate: revalidateSecret,
     handle: readSecret,
   }),
   route.reviewed({

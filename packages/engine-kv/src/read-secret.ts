@@ -1,13 +1,27 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, Validator } from '@lockstep/contract/engine';
 import type { SecretRevision } from '@lockstep/contract/secret-revision';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact } from './facts.generated.ts';
+import type { KvFact, SecretVersion } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
 import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
 import { createNotFoundError, createDeletedVersionError, formatVersionMetadata } from './replies.ts';
 import { decodeSecret, extractSubkeys } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
+
+interface VersionRequest {
+  readonly path: string;
+  readonly version: number;
+  readonly replyName: 'data' | 'subkeys' | undefined;
+}
+
+interface LocatedVersion {
+  readonly path: string;
+  readonly version: SecretVersion;
+  /** The key of the version's data. */
+  readonly key: string;
+  readonly revision: SecretRevision;
+}
 
 interface FoundVersion {
   readonly version: number;
@@ -22,30 +36,45 @@ interface FoundVersion {
  * @throws {LockstepError} `not-found` if the version is missing, deleted or destroyed. In the last two cases the
  * error's body is `{ [replyName]: null, metadata }`, or only the metadata if `replyName` is undefined.
  */
-export function requireSecretVersion(
-  call: Call,
-  request: { readonly path: string; readonly version: number; readonly replyName: 'data' | 'subkeys' | undefined },
-): FoundVersion {
+export function requireSecretVersion(call: Call, request: VersionRequest): FoundVersion {
+  const { path, version, key, revision } = locateVersion(call, request);
+  const stored = call.state.get(key);
+  assert(stored !== undefined, 'a version that is not destroyed must have data');
+  const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
+  return { version: version.version, data: decodeSecret(stored), metadata, revision };
+}
+
+function locateVersion(call: Call, request: VersionRequest): LocatedVersion {
   const path = requireSecretPath(request.path);
   const all = readMetadata(call.state, path);
   const number = request.version === 0 ? all?.currentVersion : request.version;
   const version = all?.versions.find((one) => one.version === number);
   if (version === undefined) throw createNotFoundError();
-  const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
-  if (isDeletedOrDestroyed(version, call.now))
+  if (isDeletedOrDestroyed(version, call.now)) {
+    const metadata = formatVersionMetadata(version, readSecretSettings(call.state, path));
     throw createDeletedVersionError(
       request.replyName === undefined ? metadata : { [request.replyName]: null, metadata },
     );
+  }
   const key = secretVersionStorageKey(path, version.version);
-  const stored = call.state.get(key);
-  assert(stored !== undefined, 'a version that is not destroyed must have data');
   const revision = { version: version.version, writtenMs: version.createdMs, stateVersion: call.state.version(key) };
-  return { version: version.version, data: decodeSecret(stored), metadata, revision };
+  return { path, version, key, revision };
 }
 
 export function readSecret(call: Call, request: { readonly path: string; readonly version: number }): Decision<KvFact> {
   const { data, metadata, revision } = requireSecretVersion(call, { ...request, replyName: 'data' });
-  return { reply: { data: { data, metadata } }, revision };
+  return { reply: { data: { data, metadata }, etag: formatEntityTag(revision) }, revision };
+}
+
+/** Identifies the latest version of a secret without decoding it. */
+export function revalidateSecret(call: Call, { path }: { readonly path: string }): Validator {
+  const { revision } = locateVersion(call, { path, version: 0, replyName: undefined });
+  return { etag: formatEntityTag(revision), revision };
+}
+
+/** The tag is weak, because it does not cover the metadata. */
+export function formatEntityTag({ version, writtenMs, stateVersion }: SecretRevision): string {
+  return `W/"${version}-${writtenMs}-${stateVersion}"`;
 }
 
 /** Returns the key structure of a secret without its values. */

@@ -9,7 +9,7 @@ import { withEventOnSuccess } from '@lockstep/contract/engine-event';
 import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
-import { requireSecretVersion } from './read-secret.ts';
+import { formatEntityTag, requireSecretVersion, revalidateSecret } from './read-secret.ts';
 import { readMetadata } from './records.ts';
 import { buildRecursiveListReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
@@ -22,7 +22,7 @@ const fields = { path: pathField };
 
 function readSecret(call: Call, { path }: { readonly path: string }): Decision<KvFact> {
   const { data, revision } = requireSecretVersion(call, { path, version: 0, replyName: 'data' });
-  return { reply: { data, refreshSeconds: getRefreshSeconds(call, data) }, revision };
+  return { reply: { data, refreshSeconds: getRefreshSeconds(call, data), etag: formatEntityTag(revision) }, revision };
 }
 
 /**
@@ -67,6 +67,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
       ...disclosesSecret(''),
       summary: 'Read a secret',
       fields,
+      revalidate: revalidateSecret,
       handle: readSecret,
     }),
     route.reviewed({

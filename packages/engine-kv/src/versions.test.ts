@@ -41,7 +41,10 @@ describe('Vault-compatible responses', () => {
   it('a write returns version metadata, and a read also returns the data', async () => {
     const tried = engine();
     expect(await tried.request('write', 'data/a/b', { data: { user: 'me' } })).toEqual({ data: first });
-    expect(await tried.request('read', 'data/a/b')).toEqual({ data: { data: { user: 'me' }, metadata: first } });
+    expect(await tried.request('read', 'data/a/b')).toEqual({
+      etag: expect.any(String),
+      data: { data: { user: 'me' }, metadata: first },
+    });
     tried.advance(1234);
     await tried.request('write', 'data/a/b', { data: { user: 'you' } });
     expect((await tried.request('read', 'data/a/b')).data).toMatchObject({
@@ -65,7 +68,10 @@ describe('Vault-compatible responses', () => {
     await tried.request('write', 'delete/web', { versions: [1] });
     expect(await expectNotFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
     await tried.request('write', 'undelete/web', { versions: ['1', 7] });
-    expect(await tried.request('read', 'data/web')).toEqual({ data: { data: { a: 1 }, metadata: first } });
+    expect(await tried.request('read', 'data/web')).toEqual({
+      etag: expect.any(String),
+      data: { data: { a: 1 }, metadata: first },
+    });
   });
 
   it('destroy permanently removes the data of a version', async () => {

@@ -348,6 +348,8 @@ export const requestPathBytesMax: number = 4 * 1024;
 
 /** Maximum number of path segments, which bounds the cost of policy matching. */
 export const requestPathSegmentsMax = 64;
+/** Maximum size of a path segment: twice the longest name that any engine allows. */
+export const pathSegmentBytesMax = 512;
 
 /**
  * Maximum number of forced recoveries retained in the state. They are rare, and `sys/cluster/members` returns all of

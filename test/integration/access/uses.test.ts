@@ -125,6 +125,14 @@ async function sweepUses(limits = useLimits): Promise<void> {
   for (let round = 0; round < 12; round++) await sweeper.sweep(node.clock.wallMs(), getDeadline());
 }
 
+test('records a confirmed read as a use by its holder, and no other revalidated read', async () => {
+  for (const name of ['held', 'outdated']) await write(`secret/data/${name}`, { data: { a: 1 } });
+  const { etag } = await send(rootToken, 'read', 'secret/data/held');
+  const reads = { 'secret/data/held': etag, 'secret/data/outdated': etag };
+  await write('sys/revalidate', { holders: [{ token: await createToken('holder'), reads }] });
+  expect(await listUses('holder')).toMatchObject([{ aclPath: 'secret/data/held', revision: { version: 1 } }]);
+});
+
 test('records the capability and the spelling that the ACL checked, and no refused request', async () => {
   const token = await createToken('kinds');
   for (let at = 0; at < 2; at++) await send(token, 'write', 'secret/data/a', { data: { at } });

@@ -6,3 +6,5 @@ export const resubscribeDelayMsMax = 5_000;
 export const refusedSubscriptionDelayMs: number = 15 * 60_000;
 /** Lifetime of a subscription in another region. The agent then tries its own region, and resumes without missing an event. */
 export const fallbackSubscriptionMsMax = 300_000;
+/** Time for which workloads poll by themselves after the cluster has refused `sys/revalidate`. */
+export const refusedRevalidationDelayMs: number = 15 * 60_000;

@@ -24,6 +24,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
 export interface Session extends AuthenticatedClient {
   /** Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its leases. */
   readonly hasUseLimit: () => boolean;
+  /** Returns the latest token without logging in, or undefined if there is none or it has a use limit. */
+  readonly getUnlimitedToken: () => string | undefined;
 }
 
 /**
@@ -61,14 +63,18 @@ export function openSession(client: Client, options: SessionOptions): Session {
     return await own.request(operation, target, ...rest).finally(own.close);
   };
   let hasUseLimit = false;
+  let latest: Secret | undefined;
   const send = async (): Promise<Outcome> => {
     const outcome = await logIn();
-    if (outcome.kind === 'applied') hasUseLimit = Boolean(outcome.auth?.['num_uses']);
+    if (outcome.kind !== 'applied') return outcome;
+    const { client_token: token, num_uses: uses } = outcome.auth ?? {};
+    [hasUseLimit, latest] = [Boolean(uses), typeof token === 'string' ? Secret.fromText(token) : undefined];
     return outcome;
   };
   const session = {
     ...createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken }),
     hasUseLimit: () => hasUseLimit,
+    getUnlimitedToken: () => (hasUseLimit ? undefined : latest?.revealText()),
   };
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }

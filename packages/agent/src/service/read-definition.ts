@@ -7,13 +7,15 @@ import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/
 import { type FileSpec, isValidFileName, type Mapping } from '@lockstep/service/delivery/file-spec';
 import { listPaths, parseServiceMapping } from '../run/mappings.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
-import { sendRequest } from '../workload/send-request.ts';
+import { requireApplied } from '../workload/send-request.ts';
 import { deliveryBytesMax, variablesPerServiceMax } from './limits.ts';
 
 /** The parts of `Service` in contract/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
 export interface Definition {
   readonly version: number;
   readonly delivery: JsonObject[string];
+  /** Lets the cluster revalidate the definition. */
+  readonly etag?: string | undefined;
 }
 
 export interface Delivery {
@@ -27,12 +29,13 @@ export const getLoginRole = (service: string): string => `service-${service}`;
 
 /** @throws {RequestError} */
 export async function readDefinition(client: Requester, service: string, signal: AbortSignal): Promise<Definition> {
-  const { version, delivery } = await sendRequest(
+  const { data, etag } = await requireApplied(
     client,
     { operation: 'read', path: getDefinitionPath(service) },
     { signal },
   );
-  return { version: Number.isSafeInteger(version) ? Number(version) : 0, delivery };
+  const { version, delivery } = data;
+  return { version: Number.isSafeInteger(version) ? Number(version) : 0, delivery, etag };
 }
 
 /**

@@ -6,6 +6,7 @@ import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refre
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
+import type { Hold } from '../changes/revalidator.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { openSession } from '../login/session.ts';
 import type { AgentContext } from '../workload/context.ts';
@@ -73,6 +74,7 @@ class RunningService implements Workload {
   readonly #loop: RefreshLoop;
   #setReady: () => void = () => undefined;
   #stopWatching: () => void = () => undefined;
+  #hold: Hold | undefined;
   #running: Running | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
   #isRefused = false;
@@ -115,21 +117,35 @@ class RunningService implements Workload {
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
     await this.#loop.stop();
     this.#stopWatching();
+    this.#hold?.clear();
     await (revoke ? this.#remove() : this.#running?.workload.stop({ revoke }));
   };
 
   /** Reads the definition and follows it. Returns the delay before the next poll. */
   async #refresh(signal: AbortSignal): Promise<number> {
+    this.#hold?.clear();
     try {
       await this.#apply(await this.#read(signal), signal);
       this.#isRefused = false;
       this.#health.succeed();
+      if (this.#holdDefinition()) return Infinity;
     } catch (error) {
       // A retry before the next poll or event would get the same answer.
       if (!(error instanceof DefinitionError)) throw error;
       this.#recordFailure(error);
     }
     return pickRenewalDelayMs(2 * this.#context.refreshIntervalMs);
+  }
+
+  /** Returns false if the definition must be polled. */
+  #holdDefinition(): boolean {
+    const { service, login } = this.#options;
+    const [session, etag] = [this.#running?.workload.session, this.#running?.state.definition.etag];
+    if (session === undefined || etag === undefined) return false;
+    this.#hold = this.#context.revalidators.openHold(login.kind === 'host' ? login.host : session, () =>
+      this.#loop.wake(),
+    );
+    return this.#hold.set(session, { kind: 'read', path: getDefinitionPath(service), etag });
   }
 
   #recordFailure(error: unknown): void {

@@ -23,6 +23,8 @@ export interface SecretResponse {
   readonly lease: AppliedOutcome['lease'];
   /** The version of a secret in KV version 2. */
   readonly version?: string | undefined;
+  /** Set if the cluster can revalidate the read. */
+  readonly etag?: string | undefined;
   /** Time until a static credential is rotated. */
   readonly rotationDelayMs: number | undefined;
 }
@@ -86,15 +88,16 @@ export async function readSecret(
   const outcome = await client.request('read', apiPath, {}, engine === 'other' ? { idempotencyKey } : { signal });
   if (outcome.kind === 'unknown') throw new RequestError(outcome);
   if (outcome.kind === 'refused') throw new RequestError({ ...outcome, message: explainRefusal(outcome, location) });
-  const { data, lease, raw } = outcome;
+  const { data, lease, raw, etag } = outcome;
   if (raw !== undefined) {
     const message = 'the response is not JSON; use a path that returns fields, such as pki/cert/ca';
     throw new RequestError({ kind: 'refused', code: 'invalid-input', message });
   }
-  if (engine === 'kv-v1') return { fields: data, lease: undefined, rotationDelayMs: undefined };
+  if (engine === 'kv-v1') return { fields: data, etag, lease: undefined, rotationDelayMs: undefined };
   if (engine !== 'other') {
     const version = isObject(data['metadata']) ? JSON.stringify(data['metadata']['version']) : undefined;
-    if (isObject(data['data'])) return { fields: data['data'], version, lease: undefined, rotationDelayMs: undefined };
+    if (isObject(data['data']))
+      return { fields: data['data'], version, etag, lease: undefined, rotationDelayMs: undefined };
     const message = 'its latest version is deleted; restore it with lockstep kv undelete';
     throw new RequestError({ kind: 'refused', code: 'not-found', message });
   }

@@ -12,6 +12,7 @@ import {
 } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
 import type { Secret } from '@lockstep/contract/secret';
+import type { Hold, OpenHold } from '../changes/revalidator.ts';
 import type { Session } from '../login/session.ts';
 import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
 import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
@@ -20,7 +21,7 @@ import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts'
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
 export type SourceClient = Pick<Client, 'request'> &
-  Partial<Pick<Session, 'getToken' | 'getTokenSignal' | 'hasUseLimit'>>;
+  Partial<Pick<Session, 'getToken' | 'getTokenSignal' | 'hasUseLimit' | 'getUnlimitedToken'>>;
 
 /**
  * Calls `notify` whenever the secret at `apiPath`, such as `secret/data/app`, may have changed.
@@ -47,6 +48,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly checkFields?: ((fields: JsonObject) => void) | undefined;
   /** Triggers a read of a secret that has no lease. Polling continues as a fallback. */
   readonly changes?: WatchChanges | undefined;
+  /** Replaces the polls of a KV secret and the lookups of a lease, where the cluster can revalidate them. */
+  readonly openHold?: OpenHold | undefined;
   /** Average interval between reads of a secret that has no lease, and longest one between lookups of a lease. Defaults to one minute. */
   readonly pollIntervalMs?: number | undefined;
   /** The number of folders that share the limit of secrets. Defaults to 1. */
@@ -91,6 +94,7 @@ export class Source {
   readonly #client: SourceClient;
   readonly #options: SourceOptions;
   readonly #wake = (): void => (this.#activity.kind === 'idle' ? undefined : this.#activity.loop.wake());
+  readonly #hold: Hold | undefined;
   #value: Value = { kind: 'unleased', fields: {} };
   #activity: Activity = { kind: 'idle' };
   /** Caches the lookup of the mount. */
@@ -107,6 +111,7 @@ export class Source {
   constructor(client: SourceClient, options: SourceOptions) {
     this.#client = client;
     this.#options = options;
+    this.#hold = options.openHold?.(this.#wake);
   }
 
   /** The expiry of the lease in milliseconds since the Unix epoch, or undefined if the secret has no lease. */
@@ -167,6 +172,7 @@ export class Source {
     if (activity.kind !== 'idle') await activity.loop.stop();
     if (activity.kind === 'following') activity.stopWatching();
     this.#activity = { kind: 'idle' };
+    this.#hold?.clear();
     this.#tokenSignal?.removeEventListener('abort', this.#wake);
     if (!revoke) return;
     this.#setValue({ kind: 'unleased', fields: this.#value.fields });
@@ -209,6 +215,7 @@ export class Source {
 
   /** Looks up or renews the lease, or reads the secret, and returns the delay before the next time. */
   async #refresh(signal: AbortSignal | undefined): Promise<number> {
+    this.#hold?.clear();
     const owner = await this.#identifyToken();
     if (this.#value.kind === 'unleased') return await this.#read(owner, signal);
     const { lease } = this.#value;
@@ -262,6 +269,8 @@ export class Source {
 
   #pickLeaseDelayMs(): number {
     const { now, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    const { leaseId: id = '', expiresAtMs = 0 } = this;
+    if (this.#hold?.set(this.#client, { kind: 'lease', id, expiresAtMs }) === true) return this.#renewAtMs - now();
     return Math.min(this.#renewAtMs - now(), pollIntervalMs * (1 - (pollJitterFraction * randomInt(1_001)) / 1_000));
   }
 
@@ -322,7 +331,7 @@ export class Source {
     this.#location = undefined;
     const read = path.endsWith('/') ? readFolder : readSecret;
     const response = await read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount });
-    const { fields, lease, version, rotationDelayMs = Infinity } = response;
+    const { fields, lease, version, etag, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];
     if (lease !== undefined) {
@@ -332,6 +341,8 @@ export class Source {
       return this.#planRenewal(expiresAtMs - now());
     }
     this.#setValue({ kind: 'unleased', fields, version });
+    if (etag !== undefined && this.#hold?.set(this.#client, { kind: 'read', path: location.apiPath, etag }) === true)
+      return Infinity;
     const jitter = 1 + (pollJitterFraction * randomInt(-1_000, 1_001)) / 1_000;
     return Math.min(pollIntervalMs * jitter, rotationDelayMs + staticRotationDelayMs);
   }

@@ -8,6 +8,7 @@ import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
+import { Revalidators } from '../changes/revalidator.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
@@ -42,6 +43,7 @@ export interface AgentContext extends AgentContextOptions {
   readonly steps: StepQueue;
   readonly hostName: string;
   readonly changes: ChangeFeeds;
+  readonly revalidators: Revalidators;
   readonly reports: BundleReports;
   readonly socketTable: SocketTable;
   /** Admits the concurrent requests of all API proxies. */
@@ -64,6 +66,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     steps,
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
+    revalidators: new Revalidators({ intervalMs: refreshIntervalMs, now: options.now }),
     reports: new BundleReports(options.log),
     socketTable: new SocketTable(),
     proxyQueue: new ConcurrencyLimiter({ inFlightMax: sharedRequestsMax }),

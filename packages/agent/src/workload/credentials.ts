@@ -180,6 +180,7 @@ export class WorkloadCredentials {
     const own = new SavedSession(this.#context, {
       login: plan.login,
       saved: this.#resumed.tokens,
+      host: plan.kind === 'svid' ? plan.host : undefined,
       health: this.#hooks.getHealth('token'),
       onChange: this.#hooks.onChange,
     });
@@ -207,6 +208,7 @@ export class WorkloadCredentials {
       path: source.path,
       folderCount,
       changes: this.#changes,
+      openHold: (wake) => this.#context.revalidators.openHold(this.#sessions.minter, wake),
       checkFields: (fields) => this.#reserveBytes(key, fields),
       saved: this.#resumed.secrets[key],
       health: this.#hooks.getHealth(key),

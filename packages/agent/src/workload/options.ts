@@ -1,4 +1,5 @@
 // The settings and the status of one workload. `startWorkload` in workload.ts takes them.
+import type { Holder } from '../changes/revalidator.ts';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { Client } from '@lockstep/client/client';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
@@ -60,10 +61,11 @@ export type WorkloadLogin =
   /** The host mints the SVIDs, and the workload logs in with one. Without `spiffe`, the host reads its secrets. */
   | { readonly kind: 'host'; readonly host: HostSession };
 
-export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'> & {
-  /** Returns when the latest token expires, or was found to be revoked, in milliseconds since the Unix epoch. */
-  readonly getTokenExpiresMs?: () => number | undefined;
-};
+export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'> &
+  Holder & {
+    /** Returns when the latest token expires, or was found to be revoked, in milliseconds since the Unix epoch. */
+    readonly getTokenExpiresMs?: () => number | undefined;
+  };
 
 export interface WorkloadOptions extends WorkloadSpec {
   /** The directory that the workload reads. It is created if its parent exists. */

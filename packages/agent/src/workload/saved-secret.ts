@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
+import type { OpenHold } from '../changes/revalidator.ts';
 import { openSource, type Source, type SourceClient, type WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
@@ -17,6 +18,7 @@ export interface SavedSecretOptions {
   readonly path: string;
   readonly folderCount: number;
   readonly changes: WatchChanges;
+  readonly openHold: OpenHold;
   readonly checkFields: (fields: JsonObject) => void;
   readonly saved: SecretState | undefined;
   readonly health: ItemHealth;
@@ -45,6 +47,7 @@ export class SavedSecret {
         now: context.now,
         folderCount: options.folderCount,
         changes: options.changes,
+        openHold: options.openHold,
         checkFields: options.checkFields,
         pollIntervalMs: context.refreshIntervalMs,
         saved: saved === undefined ? undefined : Secret.fromText(saved),

@@ -1,6 +1,7 @@
 import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
+import type { Hold } from '../changes/revalidator.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { openSession, type Session, type SessionOptions } from '../login/session.ts';
 import type { AgentContext } from './context.ts';
@@ -19,6 +20,8 @@ export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint'>
   readonly login: LoginMethod;
   /** The result of `save`. */
   readonly saved: readonly SavedToken[];
+  /** The session that revalidates the token. Defaults to this one. */
+  readonly host?: HostSession | undefined;
   readonly health: ItemHealth;
   /** Called after each login and renewal. */
   readonly onChange: () => void;
@@ -29,6 +32,7 @@ export class SavedSession {
   readonly client: Session & Required<HostSession>;
   readonly #context: AgentContext;
   readonly #loop: RefreshLoop;
+  readonly #hold: Hold;
   /** The current token is last. Earlier ones may still own leases that are in use. */
   #tokens: readonly { readonly id: Secret; readonly expiresMs: number | undefined }[];
   /** False for a new token, which needs no lookup. */
@@ -40,7 +44,7 @@ export class SavedSession {
     this.#loop.wake();
   };
 
-  constructor(context: AgentContext, { login, refusalHint, saved, health, onChange }: SavedSessionOptions) {
+  constructor(context: AgentContext, { login, refusalHint, saved, host, health, onChange }: SavedSessionOptions) {
     this.#context = context;
     this.#tokens = saved.map(({ id, expiresMs }) => ({ id: Secret.fromText(id), expiresMs }));
     const session = openSession(context.client, {
@@ -56,6 +60,7 @@ export class SavedSession {
       },
     });
     this.client = { ...session, getTokenExpiresMs: () => this.#refusedAtMs ?? this.current?.expiresMs };
+    this.#hold = context.revalidators.openHold(host ?? this.client, () => this.#loop.wake());
     this.#loop = health.startLoop('obtain a token', (signal) => this.#check(signal));
   }
 
@@ -71,6 +76,7 @@ export class SavedSession {
   async stop(): Promise<void> {
     this.client.close();
     await this.#loop.stop();
+    this.#hold.clear();
   }
 
   #record(id: Secret, ttlSeconds: number): void {
@@ -100,6 +106,7 @@ export class SavedSession {
       if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
         throw new RequestError(outcome);
     }
+    if (this.#hold.set(this.client, { kind: 'token' })) return Infinity;
     return pickRenewalDelayMs(2 * intervals * this.#context.refreshIntervalMs);
   }
 

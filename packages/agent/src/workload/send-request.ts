@@ -1,23 +1,26 @@
-import type { ErrorCode, JsonObject, RequestOptions } from '@lockstep/client/client';
+import type { AppliedOutcome, ErrorCode, JsonObject, RequestOptions } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import type { Requester } from './options.ts';
 
-/**
- * Returns the data of a response.
- *
- * @throws {RequestError} For a denial, the message names the path and the required capability.
- */
-export async function sendRequest(
+interface Request {
+  readonly operation: 'read' | 'write';
+  readonly path: string;
+  readonly data?: JsonObject;
+}
+
+/** Returns the data of a response. See {@link requireApplied}. */
+export async function sendRequest(client: Requester, request: Request, options: RequestOptions): Promise<JsonObject> {
+  return (await requireApplied(client, request, options)).data;
+}
+
+/** @throws {RequestError} For a denial, the message names the path and the required capability. */
+export async function requireApplied(
   client: Requester,
-  {
-    operation,
-    path,
-    data,
-  }: { readonly operation: 'read' | 'write'; readonly path: string; readonly data?: JsonObject },
+  { operation, path, data }: Request,
   options: RequestOptions,
-): Promise<JsonObject> {
+): Promise<AppliedOutcome> {
   const outcome = await client.request(operation, path, data, options);
-  if (outcome.kind === 'applied') return outcome.data;
+  if (outcome.kind === 'applied') return outcome;
   if (outcome.kind === 'unknown' || outcome.code !== 'denied') throw new RequestError(outcome);
   const need = `the token needs the "${operation === 'read' ? 'read' : 'update'}" capability on "${path}"`;
   throw new RequestError({ ...outcome, message: `${need}: ${outcome.message}` });

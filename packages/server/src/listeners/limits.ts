@@ -35,8 +35,6 @@ export const averageBodyChunkBytesMin = 64;
 export const headerBytesMax: number = 64 * KiB;
 /** Maximum size of the request target (path and query), as in most servers and proxies. */
 export const requestTargetBytesMax: number = 8 * KiB;
-/** Maximum size of a path segment: twice the longest name that any engine allows. */
-export const pathSegmentBytesMax = 512;
 /** Maximum number of query parameters or form fields. No route has this many. */
 export const queryParametersMax = 128;
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { pathSegmentBytesMax } from './limits.ts';
-import { normalizeRequestPath, parseRequestPath } from './request-path.ts';
+import { pathSegmentBytesMax } from '../limits.ts';
+import { normalizeRequestPath } from '../request/normalize-path.ts';
+import { parseRequestPath } from './request-path.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 
 describe('rejects ambiguous paths', () => {

@@ -15,6 +15,7 @@ export { migrationFeature } from '../features/migration/feature.ts';
 export { namespacesFeature } from '../features/namespaces/feature.ts';
 export { pluginsFeature } from '../features/plugins/feature.ts';
 export { regionsFeature } from '../features/regions/feature.ts';
+export { revalidationFeature } from '../features/revalidation/feature.ts';
 export { schedulerFeature } from '../features/scheduler/feature.ts';
 export { sealsFeature } from '../features/seals/feature.ts';
 export { servicesFeature } from '../features/services/feature.ts';

@@ -40,8 +40,20 @@ export function toStoredService(record: ServiceRecord): StoredService {
 /** @throws {LockstepError} `not-found` */
 export function requireService(runtime: Reader, scope: Scope, name: string): StoredService {
   const service = readService(runtime, scope, name);
-  if (service === undefined) throw new LockstepError('not-found', `service "${name}" does not exist`);
+  if (service === undefined) throw createMissingServiceError(name);
   return service;
+}
+
+/** Returns the HTTP entity tag of a service's record. The time distinguishes writes that have the same index after a rollback. */
+export function getServiceEntityTag(runtime: Reader, scope: Scope, name: string): string {
+  const state = runtime.state(scope.mounts.service);
+  const record = readServiceRecord(state, name);
+  if (record === undefined) throw createMissingServiceError(name);
+  return `W/"${record.updatedMs}-${state.version(servicePrefix + name)}"`;
+}
+
+function createMissingServiceError(name: string): LockstepError {
+  return new LockstepError('not-found', `service "${name}" does not exist`);
 }
 
 /** Returns the names of a namespace's services that follow `after`, in order. */

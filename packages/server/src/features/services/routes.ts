@@ -18,7 +18,7 @@ import { servicePrefix } from '../../apply/services/records.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { createOwnerRoutes } from './owner-routes.ts';
-import { formatService, listHostGroups, listServices, requireService } from './read-services.ts';
+import { formatService, getServiceEntityTag, listHostGroups, listServices, requireService } from './read-services.ts';
 import { confirmService, deleteService, writeService } from './write-service.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
@@ -100,9 +100,11 @@ function createReadRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       path: 'services/:name',
       summary: 'Read a service, and what is delivered to it',
       fields: { name },
+      revalidate: (call, fields) => ({ etag: getServiceEntityTag(runtime, getCallScope(call), fields.name) }),
       handle: (call, fields) => {
         const scope = getCallScope(call);
-        return { reply: { data: formatService(runtime, scope, requireService(runtime, scope, fields.name)) } };
+        const data = formatService(runtime, scope, requireService(runtime, scope, fields.name));
+        return { reply: { data, etag: getServiceEntityTag(runtime, scope, fields.name) } };
       },
     }),
     route.harmless({

@@ -53,7 +53,8 @@ function buildDefaultReply(operation: Operation, path: string, response: UnaryRe
   }
   const envelope = buildResponseEnvelope(response);
   // Old clients read these fields at the top level, new ones in `data`. Envelope fields take precedence.
-  return buildJsonReply(200, repeatsDataAtTop(path) ? { ...reply.data, ...envelope } : envelope);
+  const body = repeatsDataAtTop(path) ? { ...reply.data, ...envelope } : envelope;
+  return buildJsonReply(200, body, reply.etag === undefined ? [] : ['ETag', reply.etag]);
 }
 
 function toWarningHeaders(warnings: readonly string[]): readonly string[] {

@@ -1,0 +1,24 @@
+import type { Call, Decision, EncodedDecision } from './engine.ts';
+import type { TimerClass } from './scheduled-job.ts';
+import type { Codec } from './wire.ts';
+
+export type DecisionEncoder<Fact> = (
+  call: Call,
+  decision: Decision<Fact>,
+  timer?: TimerClass,
+) => EncodedDecision | Promise<EncodedDecision>;
+
+/** Encodes the facts of a decision. `encodeStep` encodes the result of its effect. */
+export function encodeDecision<Fact>(
+  decision: Decision<Fact>,
+  codec: Codec<Fact>,
+  encodeStep: DecisionEncoder<Fact>,
+): EncodedDecision {
+  const { effect, facts = [], completionFacts, ...rest } = decision;
+  return {
+    ...rest,
+    facts: facts.map((fact) => codec.encode(fact)),
+    ...(completionFacts === undefined ? {} : { completionFacts: completionFacts.map((fact) => codec.encode(fact)) }),
+    ...(effect === undefined ? {} : { effect: async (call) => encodeStep(call, await effect(call)) }),
+  };
+}
