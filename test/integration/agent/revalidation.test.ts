@@ -1,6 +1,7 @@
-import type { JsonObject } from '@lockstep/client';
+import { Revalidators } from '@lockstep/agent/changes/revalidator';
+import type { Client, JsonObject } from '@lockstep/client';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { waitUntil } from '../../support/wait.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 import { declareService, isReady, startHost, startServiceCluster, waitForService } from './services.fixture.ts';
@@ -138,6 +139,40 @@ describe('sys/revalidate', () => {
     await revalidate({ token, reads: { 'secret/data/audited-path': 'tag' } });
     expect(cluster.node.audited).toContain('secret/data/audited-path');
     expect(cluster.node.audited).not.toContain(token);
+  });
+});
+
+describe('Revalidators', () => {
+  const path = 'secret/data/shop/api';
+  /** Holds a read for each tag, and returns the indexes of those that were woken. */
+  const hold = (token: string, etags: readonly string[]): { readonly woken: number[]; readonly add: () => boolean } => {
+    const revalidators = new Revalidators({ intervalMs: 50, now: Date.now });
+    const request: Client['request'] = (operation, target, data) =>
+      cluster.admin.request(operation, target, data, { token });
+    const [session, woken] = [{ request }, new Array<number>()];
+    const add = (etag = '', at = -1): boolean => {
+      const opened = revalidators.openHold(session, () => woken.push(at));
+      onTestFinished(opened.clear);
+      return opened.set({ getUnlimitedToken: () => token }, { kind: 'read', path, etag });
+    };
+    etags.forEach(add);
+    return { woken, add };
+  };
+
+  test('divides many items into requests, and wakes only the outdated one', async () => {
+    const { etag } = await read(path);
+    const etags = Array.from({ length: revalidatedItemsMax }, (_, at) => (at === 3 ? 'outdated' : etag));
+    const { woken, add } = hold(await createToken('many', [path]), etags);
+    await expect.poll(() => woken).toEqual([3]);
+    expect(add()).toBe(true);
+  });
+
+  test('returns the items to polling if a policy denies the request', async () => {
+    const token = await createToken('polling', []);
+    await cluster.write('sys/policies/acl/polling', { policy: 'path "sys/revalidate" { capabilities = ["deny"] }' });
+    const { woken, add } = hold(token, [(await read(path)).etag]);
+    await expect.poll(() => woken).toEqual([0]);
+    expect(add()).toBe(false);
   });
 });
 

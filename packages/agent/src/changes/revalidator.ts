@@ -159,7 +159,10 @@ function splitEntries(entries: Iterable<Entry>): readonly (readonly Entry[])[] {
   let room = 0;
   for (const own of Map.groupBy(entries, ({ holder }) => holder).values())
     for (const entry of own) {
-      if (room < 2) [room] = [revalidatedItemsMax, requests.push([])];
+      if (room < 2) {
+        requests.push([]);
+        room = revalidatedItemsMax;
+      }
       const request = requests.at(-1) ?? [];
       room -= request.at(-1)?.holder === entry.holder ? 1 : 2;
       request.push(entry);
