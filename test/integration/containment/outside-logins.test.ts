@@ -1,16 +1,21 @@
 // A thief can obtain a credential in one namespace, and log in with it elsewhere without a link.
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { text } from 'node:stream/consumers';
+import { STSClient } from '@aws-sdk/client-sts';
+import { signAwsLogin } from '@lockstep/client';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client, setUpFleet } from './fleet.fixture.ts';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
+import { Client, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 const root = new Client({ node });
 const all = { policy: 'path "*" { capabilities = ["create", "read", "update", "delete", "sudo"] }' };
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 const claims = encode({ iss: 'idp', sub: 'mia', aud: 'api', iat: 1, nbf: 1, exp: 2 ** 32 });
+const hourMs = 3_600_000;
 let operator: Client;
 
 beforeAll(async () => {
@@ -88,30 +93,92 @@ test.for([
   expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
 });
 
-test('an AWS session needs a root token while an AWS login may accept it', async () => {
+describe('a credential of the AWS engine', () => {
   const key =
     '<AccessKeyId>ASIAEXAMPLE</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>';
-  const body = `<AssumeRoleResponse><AssumeRoleResult><Credentials>${key}</Credentials></AssumeRoleResult></AssumeRoleResponse>`;
-  const sts = createServer((_request, response) => response.end(body));
-  await once(sts.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => sts.close().closeAllConnections());
-  const url = `http://127.0.0.1:${(sts.address() as AddressInfo).port}`;
-  await root.ask('sys/mounts/aws', { type: 'aws' });
-  await root.ask('aws/config/root', {
-    access_key: 'AKIAEXAMPLE',
-    secret_key: 'b',
-    sts_endpoint: url,
-    iam_endpoint: url,
+  const account = 'arn:aws:iam::123456789012';
+  const identity = `<Arn>${account}:user/app</Arn><UserId>AIDAAPP</UserId><Account>123456789012</Account>`;
+  /** Accepts every request to STS and IAM. */
+  const aws = createServer((request, response) => void respond(request, response));
+
+  async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const action = new URLSearchParams(await text(request)).get('Action');
+    const result =
+      action === 'GetCallerIdentity'
+        ? identity
+        : `<Credentials>${key}</Credentials><AccessKey>${key}</AccessKey><User>${identity}</User>`;
+    response.setHeader('Content-Type', 'text/xml');
+    const body = `<${action}Result>${result}</${action}Result>`;
+    response.end(`<${action}Response xmlns="https://sts.amazonaws.com/doc/2011-06-15/">${body}</${action}Response>`);
+  }
+
+  const getConfig = (): JsonFields => {
+    const url = `http://127.0.0.1:${(aws.address() as AddressInfo).port}`;
+    return { access_key: 'AKIAEXAMPLE', secret_key: 'b', sts_endpoint: url, iam_endpoint: url };
+  };
+  const dismiss = async (client: Client, principal: string, items: string): Promise<number> =>
+    (await client.send('sys/containment/dismiss', { principal, items })).status;
+
+  async function logIn(mount: string): Promise<void> {
+    await root.ask(`sys/auth/${mount}`, { type: 'aws' });
+    await root.ask(`auth/${mount}/config/client`, getConfig());
+    const role = { bound_iam_principal_arn: `${account}:*`, resolve_aws_unique_ids: false, token_policies: 'all' };
+    await root.ask(`auth/${mount}/role/app`, role);
+    const sts = new STSClient({ region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } });
+    await root.obtain(`auth/${mount}/login`, await signAwsLogin(sts, { role: 'app' }));
+  }
+
+  beforeAll(async () => {
+    await once(aws.listen(0, '127.0.0.1'), 'listening');
+    await root.ask('sys/mounts/aws', { type: 'aws' });
+    await root.ask('aws/config/root', getConfig());
+    const session = { credential_type: 'assumed_role', role_arns: `${account}:role/app`, max_sts_ttl: '1h' };
+    await root.ask('aws/roles/app', session);
+    await root.ask('aws/roles/user', { credential_type: 'iam_user' });
+    return () => aws.close().closeAllConnections();
   });
-  await root.ask('aws/roles/app', { credential_type: 'assumed_role', role_arns: 'arn:aws:iam::123456789012:role/app' });
-  await (await root.enroll('session')).ask('aws/sts/app');
-  await root.contain('session');
-  await root.ask('sys/namespaces/cloud', {});
-  await root.ask('cloud/sys/auth/aws', { type: 'aws' });
-  const [item] = (await root.readStatus('session')).valid_elsewhere.items;
-  const dismiss = async (): Promise<number> =>
-    (await operator.send('sys/containment/dismiss', { principal: 'session', items: item?.id ?? '' })).status;
-  expect(await dismiss()).toBe(200);
-  await root.ask('sys/auth/aws', { type: 'aws' });
-  expect(await dismiss()).toBe(403);
+  // The earlier tests' logins must precede the principal.
+  beforeEach(() => node.advance(2 * hourMs));
+
+  test('needs a root token while an AWS login may accept it', async () => {
+    await (await root.enroll('session')).ask('aws/sts/app');
+    await root.contain('session');
+    await root.ask('sys/namespaces/cloud', {});
+    await root.ask('cloud/sys/auth/aws', { type: 'aws' });
+    expect(await dismiss(operator, 'session', 'aws/sts/app')).toBe(200);
+    await root.ask('sys/auth/aws', { type: 'aws' });
+    expect(await dismiss(operator, 'session', 'aws/sts/app')).toBe(403);
+    await root.ask('sys/auth/aws', 'DELETE');
+    expect((await root.readStatus('session')).is_resolved).toBe(true);
+  });
+
+  test.for(['disabled', 'enabled'])('lists the logins of an IAM user at a mount that is %s', async (name) => {
+    await (await root.enroll(name)).ask('aws/creds/user');
+    await logIn(name);
+    if (name === 'disabled') await root.ask(`sys/auth/${name}`, 'DELETE');
+    expect(listPaths((await root.contain(name)).review)).toEqual(['auth/*/login']);
+    expect(await dismiss(operator, name, 'auth/*/login')).toBe(403);
+    await dismiss(root, name, 'auth/*/login');
+    expect((await root.readStatus(name)).is_resolved).toBe(true);
+  });
+
+  test('lists a login after the scan, and refuses its dismissal while the session works', async () => {
+    await (await root.enroll('late')).ask('aws/sts/app');
+    expect((await root.contain('late')).review.total).toBe(0);
+    await logIn('after');
+    expect.soft(await dismiss(root, 'late', 'auth/*/login')).toBe(400);
+    await dismiss(root, 'late', 'aws/sts/app');
+    expect(await root.readStatus('late')).toMatchObject({ is_resolved: false, valid_elsewhere: { total: 0 } });
+    await dismiss(root, 'late', 'auth/*/login');
+    expect((await root.readStatus('late')).is_resolved).toBe(true);
+  });
+
+  test('omits a client whose first login follows the expiry', async () => {
+    await (await root.enroll('expired')).ask('aws/sts/app');
+    await root.contain('expired');
+    await dismiss(root, 'expired', 'aws/sts/app');
+    node.advance(3 * hourMs);
+    await logIn('newer');
+    expect((await root.readStatus('expired')).is_resolved).toBe(true);
+  });
 });

@@ -10,11 +10,11 @@ import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { readItem } from '@lockstep/auth/token/containment/records';
 import { getServicePath } from '@lockstep/service/names';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
-import { useResolutionMs, useRetentionMs } from '../../apply/inventory/limits.ts';
+import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import { resolveKvPath } from '../../request/kv-path.ts';
 import { isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
-import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
+import type { MemberFlush } from '../inventory/uses/evidence.ts';
 import {
   iterateCallers,
   iterateDetachedUses,
@@ -24,6 +24,7 @@ import {
   getUsesState,
 } from '../inventory/uses/read-uses.ts';
 import type { CredentialTally } from './credential-tally.ts';
+import { findExternalCredentialLogins } from './external-credentials.ts';
 import {
   createItem,
   findItemMount,
@@ -34,6 +35,7 @@ import {
   mergeItems,
 } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
+import { checkRecord } from './record-gaps.ts';
 import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
 import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
@@ -71,9 +73,6 @@ export const tooManyItemsProblem =
 
 export const outsideLoginProblem =
   "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.";
-
-const rollbackProblem =
-  'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate cannot log in, but is on no CRL. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
 
 const replacementProblem =
   'A service that the principal wrote may have read a secret that was replaced after the block. If the principal controlled its place, replace its secrets again.';
@@ -140,7 +139,9 @@ class ItemFinder {
     // The lower bound can be the creation of the latest entity.
     if (containment.kind === 'secret-id' && entityIds.size > 1) this.#fromMs = 0;
     const approvalEndMs = await findApprovalEndMs(runtime, containment);
-    this.#checkRecord(Math.max(this.#search.untilMs, approvalEndMs));
+    const record = checkRecord(this.#search, this.#fromMs, Math.max(this.#search.untilMs, approvalEndMs));
+    for (const problem of record.problems) this.#problems.add(problem);
+    this.#rollbackMs = record.rollbackMs;
     const callers = await this.#addCallers(entityIds);
     const hasReadReplacement = await this.#addServiceUses(callers);
     // The hosts have minted the SVIDs of a SPIFFE ID, so they are not among its own uses.
@@ -167,6 +168,7 @@ class ItemFinder {
       );
     await this.#addOtherEntities();
     for await (const item of scanFormerEntities(runtime, tally, entityIds)) this.#add(item);
+    await this.#addExternalLogins();
     const items = [...this.#items.values()];
     return {
       hasUsedDeletedMount: this.#detachedPaths.size > 0,
@@ -215,6 +217,16 @@ class ItemFinder {
     const redefined = await findRedefinedLogins(runtime, tally.containment, [...this.#items.values()]);
     for (const item of [...items, ...redefined]) this.#add(item);
     for await (const problem of explainUntracedLogins(runtime, tally, tracedMounts)) this.#problems.add(problem);
+  }
+
+  async #addExternalLogins(): Promise<void> {
+    const { runtime, tally, flush } = this.#search;
+    const found = await findExternalCredentialLogins(runtime, tally.containment, {
+      items: [...this.#items.values()],
+      hasUsedAws: this.#summary.hasUsedAws,
+      flushMembers: () => Promise.resolve(flush),
+    });
+    for (const item of found) this.#add(item);
   }
 
   async #addUnrevoked(holders: readonly PolicyHolder[]): Promise<void> {
@@ -339,30 +351,6 @@ class ItemFinder {
     for (const mount of listItemMounts(this.#search.runtime, scope))
       if (folder.startsWith(mount.path) || mount.path.startsWith(folder))
         await this.#addMatching(scope, mount, (path, needed) => needed === capability && path.startsWith(folder));
-  }
-
-  #checkRecord(untilMs: number): void {
-    const { runtime, tally, flush, unlinked } = this.#search;
-    const evidence = readEvidence(runtime, tally.scope, flush, { withDescendants: true });
-    const format = (ms: number): string => new Date(ms).toISOString();
-    if (this.#fromMs < evidence.startMs && evidence.startMs <= flush.nowMs - useRetentionMs)
-      this.#problems.add(`Uses before ${format(evidence.startMs).slice(0, 10)} have expired.`);
-    const gaps = evidence.gaps.filter(({ fromMs, toMs }) => toMs >= this.#fromMs && fromMs <= untilMs);
-    for (const { fromMs, toMs, reason, node } of gaps.slice(-gapsListedMax)) {
-      const period = `${fromMs === 0 ? '' : `from ${format(fromMs)} `}until ${format(Math.min(toMs, untilMs))}`;
-      this.#problems.add(`Uses may be missing ${period} (${node === '' ? reason : `${reason}, ${node}`}).`);
-    }
-    if (gaps.length > gapsListedMax) this.#problems.add(`The record has ${gaps.length - gapsListedMax} earlier gaps.`);
-    this.#rollbackMs = Math.max(
-      0,
-      ...gaps.filter(({ reason }) => ['rollback', 'several'].includes(reason)).map(({ toMs }) => toMs),
-    );
-    if (gaps.some(({ reason }) => reason === 'rollback')) this.#problems.add(rollbackProblem);
-    const count = unlinked.count(tally.scope);
-    if (count > 0 && this.#problems.size > 0 && this.#fromMs < evidence.startMs)
-      this.#problems.add(
-        `Orphan tokens, leases, secret IDs and certificates that record no origin were not revoked: ${count}.`,
-      );
   }
 
   async #addAllowed(holders: readonly PolicyHolder[]): Promise<void> {

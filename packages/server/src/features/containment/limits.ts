@@ -30,6 +30,8 @@ export const itemsCarriedMax = 50_000;
 export const aclChecksPerContainmentMax = 2_000_000;
 /** Maximum callers that a scan remembers from the tokens of one containment. */
 export const callersPerScanMax = 1_000;
+/** Maximum recorded callers and uses that one search of a status request reads. Beyond them, it assumes a match. */
+export const recordsPerSearchMax = 100_000;
 /** Maximum credentials of each kind that a status lists. */
 export const credentialsListedMax = 20;
 /** Maximum certificates that a status looks up in one CRL. A million random serial numbers need about 14. */

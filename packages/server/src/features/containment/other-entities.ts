@@ -15,6 +15,7 @@ import { findScope, getTenantId, isNamespaceLive, isWithin, type Scope } from '.
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
+import { findExternalCredentialLogins } from './external-credentials.ts';
 import {
   iterateCallers,
   iterateDeletedLogins,
@@ -161,6 +162,10 @@ export async function findLateItems(
     ...(home === undefined ? [] : listLoginItems(runtime, home, containment)),
     ...(await findRedefinedLogins(runtime, containment, stored)),
     ...(await findLateExternalLogins(runtime, containment, search)),
+    ...(await findExternalCredentialLogins(runtime, containment, {
+      items: stored,
+      flushMembers: () => runtime.withoutTracking(flushMembers),
+    })),
   ];
   const late = new Map(items.map((item) => [item.id, item]));
   for (const { id } of stored) late.delete(id);

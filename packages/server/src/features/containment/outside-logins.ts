@@ -4,13 +4,11 @@ import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
-import { pluginEngines } from '../../apply/plugins/engine.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, getRoutingState, readScope, rootScope } from '../../request/scope.ts';
+import { findScope, rootScope } from '../../request/scope.ts';
 import { scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
@@ -29,24 +27,6 @@ export function mayGrantAccess(runtime: StateReader, { kind, mount, mountPath, p
   // The logins of a service have links.
   if ([getServicePath(''), 'cubbyhole/'].some((prefix) => (mountPath + path).startsWith(prefix))) return false;
   return findItemMount(runtime, mount)?.engine.inventory?.secrets === undefined;
-}
-
-/** Lists an item's namespace and its ancestors, if their auth methods may accept its external credential. */
-export function listAcceptingNamespaces(runtime: StateReader, item: ContainmentItem): readonly string[] {
-  const kinds = listAcceptingMethods(runtime, item);
-  const scope = kinds.length === 0 ? undefined : findScope(runtime, NamespaceId(item.namespace));
-  return (scope === undefined ? [] : [...scope.ancestors, scope.id]).filter((id) =>
-    readMountTable(getRoutingState(runtime, readScope(runtime, id).mounts)).mounts.some(
-      ({ path, kind, plugin }) => path.startsWith('auth/') && (plugin !== undefined || kinds.includes(kind)),
-    ),
-  );
-}
-
-function listAcceptingMethods(runtime: StateReader, { kind, mount }: ContainmentItem): readonly string[] {
-  const engine = findItemMount(runtime, mount)?.engine;
-  if (engine === pluginEngines.secret.token) return ['aws', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc'];
-  const isAws = engine === undefined ? ['aws-session', 'static-account'].includes(kind) : engine.kind === 'aws';
-  return isAws && engine?.class !== 'auth' ? ['aws'] : [];
 }
 
 /**

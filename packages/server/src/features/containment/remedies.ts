@@ -16,6 +16,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
+import { filterExternalCredentials, isExternalLoginItem } from './external-credentials.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
 import {
@@ -49,7 +50,7 @@ export async function dismissItems(
   requireAuthority(runtime, call, containment);
   const { key, blockedMs } = containment;
   const operatorLevel = findTrustLevel(runtime, call);
-  const { problems } = await requireScan(runtime, call, containment);
+  const { problems, isFinished } = await requireScan(runtime, call, containment);
   const stored = (await listItems(runtime, containment)).filter(({ id }) => id !== evidenceItemId);
   stored.push(...(await findLateItems(runtime, call, containment, { stored, flushMembers })));
   requireUnlistedCaller(call, containment, stored);
@@ -87,10 +88,28 @@ export async function dismissItems(
       );
     return matches;
   });
+  if (selected.some(isExternalLoginItem))
+    await requireEndedCredentials(runtime, call, isFinished, open.difference(new Set([...selected, evidence])));
   const dismissal = { dismissedMs: call.now, dismissedBy: describeOperator(call), reason, operatorLevel, blockedMs };
   const items = [...new Set(selected)].map((item) => ({ ...item, ...dismissal }));
   call.state.version(containmentPrefix + key);
   return { facts: [{ type: 'containmentItemsStored', key, items }], reply: { data: { dismissed: items.length } } };
+}
+
+/** A review of logins is complete only if no further login can follow it. */
+async function requireEndedCredentials(
+  runtime: Runtime,
+  call: Call,
+  isFinished: boolean,
+  open: ReadonlySet<ContainmentItem>,
+): Promise<void> {
+  const [working] = await filterExternalCredentials(runtime, [...open]);
+  if (isFinished && working === undefined) return;
+  const name = working === undefined ? 'a lease that is still being revoked' : formatFullPath(runtime, call, working);
+  throw new LockstepError(
+    'failed-precondition',
+    `${name} may allow further logins; check and dismiss auth/*/login after it has left the status`,
+  );
 }
 
 /** Rotates the listed static accounts. Each rotation is a request of the caller, with its own authorization and audit lines. */

@@ -23,6 +23,7 @@ import { countNames } from '../inventory/holdings.ts';
 import type { FlushMembers, MemberFlush } from '../inventory/uses/evidence.ts';
 import { listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';
 import { CredentialTally, toCredentialList } from './credential-tally.ts';
+import { isExternalLoginItem } from './external-credentials.ts';
 import { findItems, type ItemSearch, tooManyItemsProblem } from './item-finder.ts';
 import { listingDurationMsMax, recordsPerBatchMax, rescanPauseFactor } from './limits.ts';
 import { explainOutsideTrust } from './outside-logins.ts';
@@ -203,7 +204,8 @@ export class ContainmentScanner {
       const known = readItem(getStore(runtime), key, id);
       if (known?.blockedMs !== blockedMs) return true;
       // A service that outlasted the block can have obtained later credentials.
-      return known.dismissedMs < approvalEndMs && known.validUntilMs > 0 && known.validUntilMs < validUntilMs;
+      const isExtended = isExternalLoginItem(known) || (known.validUntilMs > 0 && known.validUntilMs < validUntilMs);
+      return known.dismissedMs < approvalEndMs && isExtended;
     });
     const fitting = added.slice(0, countRoom(runtime, 'items', tenant));
     await recordInBatches(runtime, fitting, {

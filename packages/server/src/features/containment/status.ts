@@ -20,6 +20,7 @@ import { getScanState } from '../inventory/credentials.ts';
 import { createHoldings } from '../inventory/holdings.ts';
 import { compareAuthority, filterVisibleItems } from './authority.ts';
 import { toCredentialList } from './credential-tally.ts';
+import { isExternalLoginItem } from './external-credentials.ts';
 import { findItemMount, isItemOpen, listLogins, findEntityContainment } from './items.ts';
 import { followedContainmentsMax, gapsListedMax } from './limits.ts';
 import { readCarriedItemCount } from './carried-items.ts';
@@ -43,6 +44,9 @@ type Page = { readonly offset: number; readonly limit: number };
 
 const taintAction =
   "Wait until the SVIDs expire. If you cannot, taint the mount's keys, which invalidates every workload's SVID, and dismiss this item.";
+
+const externalLoginAction =
+  'The principal obtained credentials from AWS, a plugin or a forwarded mount, and a client has logged in with a method that may accept them. Once they have ended, find such logins in the audit log, contain their entities, and dismiss this item.';
 
 const tokenAction = ' If it held a token, first contain that; if a wrapping token, also replace what was wrapped.';
 
@@ -309,8 +313,9 @@ export function formatItem(runtime: StateReader, call: Call, item: ContainmentIt
     is_certain: item.isCertain,
     last_used: formatTime(item.lastUsedMs),
     valid_until: formatTime(item.validUntilMs),
-    action:
-      itemKinds[kind][0] === 'replace' && kind !== 'login' && item.revision === ''
+    action: isExternalLoginItem(item)
+      ? externalLoginAction
+      : itemKinds[kind][0] === 'replace' && kind !== 'login' && item.revision === ''
         ? `Replace ${item.name} where it is valid, and dismiss this item. Lockstep cannot detect its replacement.${kind === 'secret' ? tokenAction : ''}`
         : itemKinds[kind][1],
   };

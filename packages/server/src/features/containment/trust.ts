@@ -9,11 +9,12 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
+import { listAcceptingNamespaces } from './external-credentials.ts';
 import { outsideLoginProblem } from './item-finder.ts';
 import { findEntityContainment } from './items.ts';
 import { hasLaterImport } from './later-imports.ts';
 import { followedContainmentsMax } from './limits.ts';
-import { listAcceptingNamespaces, mayGrantAccess, mayBeTrustedOutside, outsideTrustProblem } from './outside-logins.ts';
+import { mayGrantAccess, mayBeTrustedOutside, outsideTrustProblem } from './outside-logins.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
 import { explainSourceVaultTokens } from './unrevoked-finder.ts';
 

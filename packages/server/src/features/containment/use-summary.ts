@@ -19,6 +19,7 @@ export class UseSummary {
   readonly #problems = new Set<string>();
   /** The used paths, and the IDs of their mounts, by namespace. */
   readonly #used = new Set<string>();
+  #hasUsedAws = false;
   #hasSignedCa = false;
   #hasCertificateLogin = false;
   #hasRenewed = false;
@@ -34,6 +35,7 @@ export class UseSummary {
     const isOwn = id === callerId || principals.includes(derivePrincipal(NamespaceId(namespace), 'entity', entityId));
     if (use.revision === undefined) for (const one of [use.path, use.mount]) this.#used.add(`${use.scope.id} ${one}`);
     for (const { route } of routes) {
+      this.#hasUsedAws ||= typeof route.exposes === 'object' && route.exposes.kind === 'aws-session';
       this.#hasSignedCa ||= route.issues === 'certificate' && route.exposes === 'review';
       this.#hasRenewed ||= !isOwn && (route.issues === 'certificate' || route.issues === 'svid');
     }
@@ -42,6 +44,11 @@ export class UseSummary {
       !isOwn && ['cert', 'spiffe'].includes(findItemMount(this.#runtime, use.mount ?? '')?.engine.kind ?? '');
     const problem = isOwn && kind === 'entity' ? explainUnblockedLogin(this.#runtime, this.#tally, use) : undefined;
     if (problem !== undefined && this.#problems.size < gapsListedMax) this.#problems.add(problem);
+  }
+
+  /** True if the principal may have obtained an IAM user or a session. */
+  get hasUsedAws(): boolean {
+    return this.#hasUsedAws;
   }
 
   /** Takes an API path or the ID of a mount. It omits reads of KV secrets. */
