@@ -1,4 +1,5 @@
 // A thief can obtain a credential in one namespace, and log in with it elsewhere without a link.
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -15,6 +16,7 @@ const root = new Client({ node });
 const all = { policy: 'path "*" { capabilities = ["create", "read", "update", "delete", "sudo"] }' };
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 const claims = encode({ iss: 'idp', sub: 'mia', aud: 'api', iat: 1, nbf: 1, exp: 2 ** 32 });
+const otherKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
 const hourMs = 3_600_000;
 let operator: Client;
 
@@ -23,6 +25,8 @@ beforeAll(async () => {
   operator = await root.enroll('operator');
 });
 afterAll(() => node.close());
+// The earlier tests' logins must precede the principal by more than the resolution of recorded uses.
+beforeEach(() => node.advance(2 * hourMs));
 
 async function dismissAll(client: Client, principal: string): Promise<number> {
   const { review, replace } = await client.readStatus(principal);
@@ -93,6 +97,34 @@ test.for([
   expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
 });
 
+test('the deletion of a mount that only a backdoor used does not hide the trust', async () => {
+  await root.ask('sys/namespaces/planted', {});
+  const team = root.with({ namespace: 'planted/' });
+  await team.ask('sys/policy/all', all);
+  await team.ask('sys/auth/approle', { type: 'approle' });
+  await team.ask('sys/mounts/transit', { type: 'transit' });
+  await team.ask('transit/keys/jwt', { type: 'ecdsa-p256' });
+  await trustKey('planted', team);
+  await (await team.enroll('admin')).ask('sys/policy/planted', all);
+  await (await team.enroll('backdoor')).ask('sys/mounts/transit', 'DELETE');
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+});
+
+test.for([
+  ['config', 'auth/config/config', { jwt_validation_pubkeys: [otherKey] }],
+  ['role', 'auth/role/role/any', 'DELETE'],
+  ['method', 'sys/auth/method', 'DELETE'],
+] as const)('a login that ends its own trust before the containment still counts: %s', async ([name, path, body]) => {
+  const { team, jwt } = await signInTenant(name);
+  await trustKey(name, team);
+  const outside = await root.obtain(`auth/${name}/login`, { role: 'any', jwt });
+  const backdoor = await outside.hire(`backdoor-${name}`);
+  await backdoor.ask(path, body);
+  expect.soft((await team.contain('admin')).evidence.is_complete).toBe(false);
+  expect(await dismissAll(backdoor.with({ namespace: `${name}/` }), 'admin')).toBe(403);
+});
+
 describe('a credential of the AWS engine', () => {
   const key =
     '<AccessKeyId>ASIAEXAMPLE</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>';
@@ -137,8 +169,6 @@ describe('a credential of the AWS engine', () => {
     await root.ask('aws/roles/user', { credential_type: 'iam_user' });
     return () => aws.close().closeAllConnections();
   });
-  // The earlier tests' logins must precede the principal.
-  beforeEach(() => node.advance(2 * hourMs));
 
   test('needs a root token while an AWS login may accept it', async () => {
     await (await root.enroll('session')).ask('aws/sts/app');

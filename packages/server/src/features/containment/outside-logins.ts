@@ -1,4 +1,5 @@
 // Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -8,15 +9,16 @@ import { getServicePath } from '@lockstep/service/names';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
-import { findScope, rootScope } from '../../request/scope.ts';
-import { scanScopes } from '../inventory/credentials.ts';
+import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
-import { findItemMount, listItemMounts } from './items.ts';
+import { findItemMount, type ItemMount } from './items.ts';
 import { getStore, isSpared } from './store.ts';
+import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
 export const outsideTrustProblem =
   "A login outside this namespace may trust one of its keys, and its uses are not listed. Ask the cluster's operators to check such logins.";
@@ -64,23 +66,64 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
   const counts = (item: ContainmentItem): boolean =>
     (item.kind === 'entity' || mayGrantAccess(runtime, item)) &&
     !isSpared(runtime, containment, item.lastUsedMs || containment.blockedMs);
-  if (found.problems.length === 0 && (await filterYielding(found.items, counts)).length === 0) return [];
+  const mayControlIssuer = (await filterYielding(found.items, counts)).length > 0;
+  if (found.problems.length === 0 && !mayControlIssuer) return [];
   const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
-  return (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys))
-    ? [outsideTrustProblem]
-    : [];
+  const isTrusted =
+    (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys)) ||
+    (mayControlIssuer && (await mayHaveEndedTrust(search)));
+  return isTrusted ? [outsideTrustProblem] : [];
 }
 
-/** Reports whether any caller has deleted or overwritten a transit key or an issuer during the principal's lifetime. */
+/** Reports whether any caller has deleted or overwritten a key, an issuer, a mount or a namespace during the principal's lifetime. */
 async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
   for await (const scope of scanScopes(runtime, tally.scope))
-    for (const mount of listItemMounts(runtime, scope)) {
-      if (!['pki', 'transit'].includes(mount.engine.kind)) continue;
-      for await (const { path, capability, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
-        const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
-        if (lastMs > fromMs && pattern.test(path.slice(mount.path.length))) return true;
-      }
+    for await (const { mount: id = '', path, capability, lastMs } of iterateUsesBelow(runtime, scope, '')) {
+      if (lastMs <= fromMs) continue;
+      if (capability === 'delete' && /^(?:sys\/(?:mounts|namespaces)|identity\/oidc\/key)\//.test(path)) return true;
+      const mount = findItemMount(runtime, id);
+      if (mount === undefined || !['pki', 'transit'].includes(mount.engine.kind)) continue;
+      const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
+      if (pattern.test(path.slice(mount.path.length))) return true;
     }
   return false;
+}
+
+/** Reports whether a client has logged in outside the namespace during the principal's lifetime, with keys that may have changed since. */
+async function mayHaveEndedTrust({ runtime, tally }: ItemSearch): Promise<boolean> {
+  const fromMs = tally.containment.createdMs - runtime.time.offsetMs;
+  const changesByMount = new Map<string, ReadonlyMap<string, number>>();
+  for await (const login of scanUnlinkedLogins(runtime, tally.containment)) {
+    if (login === 'unknown') return true;
+    const { caller, scope, mount } = login;
+    if (scope === undefined || isWithin(scope, tally.scope.id)) continue;
+    // The type and the keys of a disabled mount are unknown.
+    if (mount === undefined) return true;
+    if (mount.engine.inventory?.edges?.findTrust === undefined) continue;
+    const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(runtime, scope, mount));
+    changesByMount.set(mount.id, changes);
+    const changedMs = Math.max(changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
+    const entity = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId);
+    if (changedMs > Math.max(0, fromMs, entity?.createdMs ?? 0)) return true;
+  }
+  return false;
+}
+
+/** Returns the latest time at which each role of an auth mount may have stopped trusting a key. The empty name stands for all roles. */
+async function findTrustChanges(
+  runtime: StateReader,
+  scope: Scope,
+  mount: ItemMount,
+): Promise<ReadonlyMap<string, number>> {
+  const changes = new Map<string, number>();
+  for await (const { path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
+    if (!['create', 'update', 'patch', 'delete'].includes(capability)) continue;
+    const [folder, name = ''] = path.slice(mount.path.length).toLowerCase().replace(/^import\//, '').split('/');
+    // Only the roles of the cert method have keys of their own.
+    if (!isMerged && folder !== 'config' && folder !== 'certs' && capability !== 'delete') continue;
+    const role = isMerged ? '' : name;
+    changes.set(role, Math.max(changes.get(role) ?? 0, lastMs + useResolutionMs));
+  }
+  return changes;
 }
