@@ -183,6 +183,19 @@ describe('a token of a source Vault', () => {
     expect(await isResolved('repeated')).toBe(true);
   });
 
+  test("cannot act in a tenant, whose evidence therefore stays complete", async () => {
+    await root.ask('sys/namespaces/migrated', {});
+    const team = root.with({ namespace: 'migrated/' });
+    await team.ask('sys/auth/approle', { type: 'approle' });
+    await team.enroll('host', 'default');
+    const thief = await acceptSourceToken();
+    await thief.ask('sys/auth');
+    expect((await thief.send('migrated/sys/auth')).status).toBe(403);
+    const headers = { 'X-Vault-Namespace': 'migrated' };
+    expect((await thief.with({ headers }).send('sys/auth')).status).toBe(403);
+    expect((await team.contain('host')).is_resolved).toBe(true);
+  });
+
   test('that was accepted only before the containment makes the evidence incomplete', async () => {
     await root.enroll('erased');
     const thief = await acceptSourceToken();

@@ -399,6 +399,18 @@ describe.concurrent('a service that keeps running', () => {
     expect(await operator.readStatus(principal)).toMatchObject({ is_resolved: false, review: { total: 0 } });
   });
 
+  test("needs an ancestor's operator to dismiss the evidence after its deletion", async () => {
+    const { admin, ann, operator } = await createShop();
+    await approve(admin, job);
+    await ann.write(path, orders);
+    const principal = (await operator.with({ token: admin.token }).contain(ann.token)).containment.id;
+    await admin.write('sys/containment/release', { principal });
+    await admin.send('DELETE', path);
+    const request = { principal, items: 'evidence' };
+    expect(await admin.status('POST', 'sys/containment/dismiss', request)).toBe(403);
+    await operator.ask('sys/containment/dismiss', request);
+  });
+
   test.for<[string, (admin: Session) => Promise<unknown>]>([
     ['a narrower record', (admin) => approve(admin, job)],
     ['the deletion of the record', (admin) => admin.send('DELETE', 'sys/service-owners/shop')],

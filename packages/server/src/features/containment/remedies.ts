@@ -15,12 +15,12 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import { requireAuthority } from './authority.ts';
+import { checkScan } from './check-scan.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { filterExternalCredentials, isExternalLoginItem } from './external-credentials.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
 import {
-  checkScan,
   evidenceItemId,
   filterOpenItems,
   filterUnresolvedItems,

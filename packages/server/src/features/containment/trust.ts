@@ -9,14 +9,13 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
+import { checkScan } from './check-scan.ts';
 import { listAcceptingNamespaces } from './external-credentials.ts';
 import { outsideLoginProblem } from './item-finder.ts';
 import { findEntityContainment } from './items.ts';
-import { hasLaterImport } from './later-imports.ts';
 import { followedContainmentsMax } from './limits.ts';
 import { mayGrantAccess, mayBeTrustedOutside, outsideTrustProblem } from './outside-logins.ts';
 import { findContainmentScope, getStore, isSpared, listItems } from './store.ts';
-import { explainSourceVaultTokens } from './unrevoked-finder.ts';
 
 /**
  * Returns the IDs of the namespaces in which a principal, or an entity to which its items lead, may have changed access.
@@ -37,10 +36,9 @@ export async function findCompromisedNamespaces(
       if (!isSpared(runtime, containment, lastMs || containment.blockedMs))
         compromised.add(namespace).add(parseContainmentKey(key).namespace);
     };
-    const { scannedMs, problems } = readScan(getStore(runtime), key);
-    if (scannedMs === 0 || problems.length + explainSourceVaultTokens(runtime, containment).length > 0)
+    const { scannedMs, problems } = await checkScan(runtime, call, containment, readScan(getStore(runtime), key));
+    if (scannedMs === 0 || problems.length > 0)
       add(problems.includes(outsideLoginProblem) ? rootNamespace : parseContainmentKey(key).namespace);
-    else if (await hasLaterImport(runtime, call, containment)) add(parseContainmentKey(key).namespace);
     const stored = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
     await mapYielding(containment === first ? [...stored, ...unstored] : stored, (item) => {
       if (mayGrantAccess(runtime, item)) add(item.namespace, item.lastUsedMs);
