@@ -19,7 +19,7 @@ export interface EngineEdges {
   readonly findTrust?: (call: Call) => Promise<(role: string) => Trust>;
   /** Lists the signed credentials that the mount issues. */
   readonly listIssuances?: (call: Call) => Promise<readonly Issuance[]>;
-  /** Yields the keys that sign any input. They can be many, so only a login with `hasStaticKeys` reads them. */
+  /** Yields the keys that sign any input. They can be many, so only a login with static or remote keys reads them. */
   readonly iterateSigningKeys?: (call: Call) => AsyncIterable<Issuance>;
 }
 
@@ -54,9 +54,11 @@ export interface Trust {
   readonly hasStaticKeys?: boolean;
   /** True if a signer is a CA, and so may have certified other keys. It applies only with `hasStaticKeys`. */
   readonly hasCa?: boolean;
+  /** True if another server publishes the login's keys, so that any transit key may be among them. */
+  readonly hasRemoteKeys?: boolean;
 }
 
-export interface Issuance extends Omit<Trust, 'hasCa'> {
+export interface Issuance extends Omit<Trust, 'hasCa' | 'hasRemoteKeys'> {
   readonly requests: readonly EdgeRequest[];
 }
 
@@ -66,6 +68,11 @@ export const derivedKeySigner = 'derived:ed25519';
 /** Identifies the keys of a namespace whose CA is not known. A certificate need not be stored, so any CA may have certified them. */
 export function identifyUnknownCa(namespaceId: string): string {
   return `unknown-ca:${namespaceId}`;
+}
+
+/** Identifies the signing keys of a namespace, which another server may publish. */
+export function identifyPublishedKeys(namespaceId: string): string {
+  return `published:${namespaceId}`;
 }
 
 /** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */

@@ -7,6 +7,7 @@ import {
   derivedKeySigner,
   type EdgeRequest,
   identifyKey,
+  identifyPublishedKeys,
   identifyUnknownCa,
   type Issuance,
 } from '@lockstep/contract/engine-edges';
@@ -54,13 +55,13 @@ async function* iterateSigningKeys({ state, namespace }: Call): AsyncGenerator<I
       for (const der of version?.certificateChain ?? []) yield { signers: listKeyIdentifiers(der), requests };
     }
   }
-  // A client can obtain a certificate for a key without storing it here.
-  yield {
-    signers: [identifyUnknownCa(namespace.id)],
-    requests: (signingKeys.length > keysPerUnknownCaMax ? ['+'] : signingKeys).flatMap((name) =>
-      listKeyRequests(name, 'the key has a certificate that the login accepts'),
-    ),
-  };
+  // A client can obtain a certificate for a key, or publish it, without a record here.
+  const names = signingKeys.length > keysPerUnknownCaMax ? ['+'] : signingKeys;
+  for (const [identify, condition] of [
+    [identifyUnknownCa, 'the key has a certificate that the login accepts'],
+    [identifyPublishedKeys, "the login's issuer publishes the key"],
+  ] as const)
+    yield { signers: [identify(namespace.id)], requests: names.flatMap((name) => listKeyRequests(name, condition)) };
 }
 
 function listKeyRequests(name: string, condition?: string): readonly EdgeRequest[] {

@@ -313,6 +313,19 @@ describe('trust', () => {
     expect(await follow(tenant, 'transit/sign/other')).toBeUndefined();
   });
 
+  test('leads from a transit key to the JWT roles whose keys another server publishes', async () => {
+    const tenant = await createTenant('jwt', 'transit');
+    await tenant.write('transit/keys/jwt', { type: 'ecdsa-p256' });
+    await tenant.write('transit/keys/aes');
+    await tenant.write('auth/jwt/config', { jwks_url: 'https://127.0.0.1:1/keys', skip_jwks_validation: true });
+    const browser = { user_claim: 'sub', allowed_redirect_uris: 'https://127.0.0.1:1/callback' };
+    await tenant.write('auth/jwt/role/browser', { ...browser, ...reader });
+    expect(await follow(tenant, 'transit/sign/jwt')).toBeUndefined();
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
+    expect(await follow(tenant, 'transit/sign/jwt')).toBe('sign a credential for app?');
+    expect(await follow(tenant, 'transit/export/encryption-key/aes')).toBeUndefined();
+  });
+
   test.each([false, true])("leads from another namespace's transit key (derived: %s)", async (derived) => {
     const [tenant, other] = [await createTenant('jwt'), await createTenant('jwt', 'transit')];
     await other.write('transit/keys/jwt', { type: 'ed25519', derived });

@@ -7,6 +7,7 @@ import {
 } from '@lockstep/contract/engine-edges';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { findConfig } from './config.ts';
+import { jwtRoles } from './write-role.ts';
 
 export const edges: EngineEdges = {
   trustSettings: declareTrustSettings(),
@@ -14,10 +15,17 @@ export const edges: EngineEdges = {
   metadataSettings: [declareAliasSetting('role/+', 'claim_mappings')],
   findTrust: async (call) => {
     const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
+    const urls = [discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '');
+    const isRemote = urls.some((url) => !/\/v1\/.*\b(?:identity\/oidc|trust_bundle)\b/.test(url));
     const signers = [
-      ...[discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '').map(identifyIssuerUrl),
+      ...urls.map(identifyIssuerUrl),
       ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) => identifyTrustedKey(key)),
     ];
-    return () => ({ signers, hasStaticKeys: publicKeys.length > 0 });
+    return (role) => ({
+      signers,
+      hasStaticKeys: publicKeys.length > 0,
+      // An OIDC role obtains its JWT from the provider, so a client cannot sign it.
+      hasRemoteKeys: isRemote && jwtRoles.find(call.state, role)?.kind === 'jwt',
+    });
   },
 };

@@ -13,6 +13,7 @@ import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { iterateCallers, iterateUsesOfCaller } from '../inventory/uses/read-uses.ts';
 import { findUnnamedPredecessor, scanSecretIdEntities } from './changed-logins.ts';
 import { CredentialTally } from './credential-tally.ts';
+import { recordsPerSearchMax } from './limits.ts';
 import { listAcls, listOwnPolicies } from './reach.ts';
 import { findContainmentScope, getStore, listItems } from './store.ts';
 
@@ -37,7 +38,7 @@ export async function hasLaterImport(
     descendants.push(scope);
   }
   if (descendants.length === 0) return false;
-  // The search yields, and the record of uses has limits of its own.
+  // The search yields, and has a limit of its own.
   return await withoutWorkBudget(() => mayReach(runtime, call, new CredentialTally(containment, home), descendants));
 }
 
@@ -61,11 +62,13 @@ async function mayReach(
   entityIds.add((await findUnnamedPredecessor(runtime, tally)) ?? containment.entityId);
   const holders = [...(await listOwnPolicies(runtime, call, tally, containment.entityId))];
   const principals = new Set(containment.principals);
+  let count = 0;
   for await (const caller of iterateCallers(runtime)) {
+    if (++count > recordsPerSearchMax) return true;
     const isLinked = [caller, ...caller.linkedEntities].some(({ entityId }) => entityIds.has(entityId));
     if (!isLinked && !principals.has(caller.login)) continue;
     holders.push(caller);
-    for await (const { scope } of iterateUsesOfCaller(runtime, caller)) if (namespaces.has(scope.id)) return true;
+    for await (const { scope } of iterateUsesOfCaller(runtime, caller)) if (namespaces.has(scope.id) || ++count > recordsPerSearchMax) return true;
   }
   for (const scope of scopes)
     for (const acl of await listAcls(runtime, holders, scope)) if (acl?.grantsBelow('') === true) return true;

@@ -12,7 +12,8 @@ import type { Runtime } from '../../request/runtime.ts';
 import { findScope, isWithin, type Scope } from '../../request/scope.ts';
 import { type Actor, searchObtainable } from '../inventory/reports/can-become.ts';
 import { resolveCandidateAccess } from '../inventory/reports/holders.ts';
-import { fitRoleAccess } from '../inventory/reports/role-templates.ts';
+import { listLoginTemplates } from '../inventory/reports/login-templates.ts';
+import { fitAccess, fitRoleTemplate, fitTemplate } from '../inventory/reports/role-templates.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { resolveAccess, type Subject, listRolePolicies, readRoles } from '../inventory/reports/subjects.ts';
 import type { ReportContext } from '../inventory/reports/context.ts';
@@ -56,12 +57,18 @@ export async function findReach(
   };
 }
 
-/** The templated rules of a role or group count for each entity that it may have. */
-function listActorAcls(context: ReportContext, actor: Actor, scope: Scope): readonly PathAcl[] {
+/** The templated rules of a role or group count for each entity that it may have, and those of an entity for each of its logins. */
+async function listActorAcls(context: ReportContext, actor: Actor, scope: Scope): Promise<readonly PathAcl[]> {
   const access = resolveCandidateAccess(context, actor, scope);
   if (access === undefined) return [];
-  if (actor.subject.entityId !== '' || (actor.role ?? actor.group) === undefined) return [access.acl];
-  const fit = (path: string): PathAcl | undefined => fitRoleAccess(context, access, actor.role, path)?.acl;
+  const isNew = actor.subject.entityId === '' && (actor.role ?? actor.group) !== undefined;
+  const ofLogin = await listLoginTemplates(context, access, actor.role);
+  if (!isNew && ofLogin.size === 0) return [access.acl];
+  const fit = (path: string): PathAcl | undefined =>
+    fitAccess(context, access, path, (key, templates, wanted) => [
+      ...(ofLogin.get(key) ?? []).map((one) => fitTemplate(one, wanted)),
+      ...(isNew ? templates : []).flatMap((one) => fitRoleTemplate(one, actor.role, wanted)),
+    ])?.acl;
   return [
     access.acl,
     {

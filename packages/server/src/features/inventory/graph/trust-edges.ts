@@ -1,7 +1,7 @@
 // Matches the certificates, SVIDs and identity tokens that mounts issue with the logins that accept them, in any namespace.
 import { findAliasByName } from '@lockstep/auth/identity/read-identity';
 import type { MountView } from '@lockstep/contract/engine';
-import { identifyUnknownCa, type Issuance, type Trust } from '@lockstep/contract/engine-edges';
+import { identifyPublishedKeys, identifyUnknownCa, type Issuance, type Trust } from '@lockstep/contract/engine-edges';
 import { canPatternsOverlap } from '@lockstep/policy/pattern-overlap';
 import { matchesPath, parsePathPattern } from '@lockstep/policy/rule';
 import { getServiceRoleName } from '@lockstep/service/names';
@@ -85,15 +85,18 @@ export async function isTrustedElsewhere(
   return false;
 }
 
-/** Finds the issuers that share a signer with a login. A key with an unknown CA counts in the login's lineage, and beside its CA. */
+/** Finds the issuers that share a signer with a login. A key with an unknown CA or publisher counts in the login's lineage, and beside its CA. */
 async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<Issuer>> {
   const select = (indexes: readonly IssuerIndex[], signers: readonly string[]): readonly Issuer[] =>
     signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? []));
   const issuers = await listIssuers(context, scope);
   const known = select(issuers, trust.signers);
-  if (![trust, ...known].some(({ hasStaticKeys }) => hasStaticKeys)) return new Set(known);
+  if (!trust.hasRemoteKeys && ![trust, ...known].some(({ hasStaticKeys }) => hasStaticKeys)) return new Set(known);
   const namespaces = new Set([...scope.ancestors, scope.id, ...known.map((issuer) => issuer.scope.id)]);
-  const signers = [...trust.signers, ...(trust.hasCa ? [...namespaces].map(identifyUnknownCa) : [])];
+  const signers = trust.signers.concat(
+    trust.hasCa ? [...namespaces].map(identifyUnknownCa) : [],
+    trust.hasRemoteKeys ? [...scope.ancestors, scope.id].map(identifyPublishedKeys) : [],
+  );
   return new Set(select([...issuers, ...(await listSigningKeys(context, scope))], signers));
 }
 
@@ -154,16 +157,17 @@ async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyM
     );
     if (findTrust === undefined) continue;
     const signers = new Set<string>();
-    let [hasStaticKeys, hasCa] = [false, false];
+    let [hasStaticKeys, hasCa, hasRemoteKeys] = [false, false, false];
     for (const { name, path } of byMount.get(view.id) ?? []) {
       await context.pace();
       const trust = findTrust(name);
       trusts.set(path, trust);
       hasStaticKeys ||= trust.hasStaticKeys === true;
       hasCa ||= trust.hasCa === true;
+      hasRemoteKeys ||= trust.hasRemoteKeys === true;
       for (const signer of trust.signers) signers.add(signer);
     }
-    trusts.set(view.path, { signers: [...signers], hasStaticKeys, hasCa });
+    trusts.set(view.path, { signers: [...signers], hasStaticKeys, hasCa, hasRemoteKeys });
   }
   return trusts;
 }

@@ -18,20 +18,8 @@ import { type Access, getPolicyKey, iterateRecords } from './subjects.ts';
 /**
  * Returns the access of an entity whose attributes fit `path`, which may have wildcards, or undefined if no template fits.
  *
- * @param role - Undefined for a member of a group.
+ * @param fit - Returns the rules of a policy, which it receives by {@link getPolicyKey}.
  */
-export function fitRoleAccess(
-  context: ReportContext,
-  access: Access,
-  role: Grant | undefined,
-  path: string,
-): Access | undefined {
-  return fitAccess(context, access, path, (_key, templates, wanted) =>
-    templates.flatMap((one) => fitRoleTemplate(one, role, wanted)),
-  );
-}
-
-/** Like {@link fitRoleAccess}. `fit` returns the rules of a policy, which it receives by {@link getPolicyKey}. */
 export function fitAccess(
   { runtime }: ReportContext,
   access: Access,
