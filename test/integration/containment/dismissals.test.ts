@@ -183,7 +183,7 @@ describe('a token of a source Vault', () => {
     expect(await isResolved('repeated')).toBe(true);
   });
 
-  test("cannot act in a tenant, whose evidence therefore stays complete", async () => {
+  test('cannot act in a tenant, whose evidence therefore stays complete', async () => {
     await root.ask('sys/namespaces/migrated', {});
     const team = root.with({ namespace: 'migrated/' });
     await team.ask('sys/auth/approle', { type: 'approle' });

@@ -390,7 +390,9 @@ test('after a gap, lists what the principal could have read as another role', as
   node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs) });
   expect(listPaths((await admin.contain('ci')).replace)).toEqual(['kv/reachable', 'kv/teams/a']);
   // A login in the gap may have set metadata that a later login has removed.
-  await admin.ask('sys/policy/own', { policy: `path "kv/teams/{{${alias}.metadata.team}}" { capabilities = ["read"] }` });
+  await admin.ask('sys/policy/own', {
+    policy: `path "kv/teams/{{${alias}.metadata.team}}" { capabilities = ["read"] }`,
+  });
   await admin.enroll('member', 'own');
   node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs + 60_000) });
   expect(listPaths((await admin.contain('member')).replace)).toEqual(['kv/teams/a']);

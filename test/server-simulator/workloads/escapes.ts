@@ -133,6 +133,14 @@ const disableSecondMount: Escape = async (theft, random) => {
   return principal;
 };
 
+const mergeEntity: Escape = async (theft) => {
+  const { client_token: token, entity_id } = requireOk(await theft.logins[0].logIn(theft.name)).auth;
+  await readSecret(theft, token);
+  const { id } = (await theft.world.write<{ id: string }>('identity/entity')).data;
+  await theft.world.write('identity/entity/merge', { from_entity_ids: [entity_id], to_entity_id: id });
+  return `entity:${id}`;
+};
+
 const createRole: Escape = async (theft) => {
   const [{ write }, role_id] = [theft.world, theft.name];
   const { client_token: token, entity_id } = requireOk(await theft.logins[0].logIn(role_id)).auth;
@@ -204,6 +212,7 @@ const escapes = [
   changeRoleId,
   logInTwice,
   disableSecondMount,
+  mergeEntity,
   createRole,
   reusePassword,
   interceptInvitation,
@@ -223,6 +232,10 @@ async function respond(theft: Theft, principal: string): Promise<void> {
   if (!isCredential && !isIntact(theft)) return;
   await expectSuccess(world, 'escape/never-resolved', () => resolve(theft, principal));
   const [hasGap, detail] = [[...problems].some(isGap), `${name} ${[...listed, ...problems].join(' ')}`];
+  // Other workloads change the logins outside the namespace, which may have trusted a thief with changes or another entity.
+  const mayHaveKey = theft.backdoors.length > 0 || [...listed].some((path) => path.startsWith('identity/entity/'));
+  if (mayHaveKey && world.namespace !== undefined)
+    for (const problem of problems) if (problem.startsWith('A login outside')) problems.delete(problem);
   if (problems.size > 0 && !hasGap) world.fail('escape/incomplete-evidence', detail);
   // A gap can hide the login of the second entity.
   if (hasGap && principal.startsWith('entity:')) return;

@@ -68,7 +68,8 @@ async function mayReach(
     const isLinked = [caller, ...caller.linkedEntities].some(({ entityId }) => entityIds.has(entityId));
     if (!isLinked && !principals.has(caller.login)) continue;
     holders.push(caller);
-    for await (const { scope } of iterateUsesOfCaller(runtime, caller)) if (namespaces.has(scope.id) || ++count > recordsPerSearchMax) return true;
+    for await (const { scope } of iterateUsesOfCaller(runtime, caller))
+      if (namespaces.has(scope.id) || ++count > recordsPerSearchMax) return true;
   }
   for (const scope of scopes)
     for (const acl of await listAcls(runtime, holders, scope)) if (acl?.grantsBelow('') === true) return true;

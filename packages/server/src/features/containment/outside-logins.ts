@@ -119,7 +119,11 @@ async function findTrustChanges(
   const changes = new Map<string, number>();
   for await (const { path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
     if (!['create', 'update', 'patch', 'delete'].includes(capability)) continue;
-    const [folder, name = ''] = path.slice(mount.path.length).toLowerCase().replace(/^import\//, '').split('/');
+    const [folder, name = ''] = path
+      .slice(mount.path.length)
+      .toLowerCase()
+      .replace(/^import\//, '')
+      .split('/');
     // Only the roles of the cert method have keys of their own.
     if (!isMerged && folder !== 'config' && folder !== 'certs' && capability !== 'delete') continue;
     const role = isMerged ? '' : name;

@@ -20,13 +20,7 @@ import { buildEvent, describeOperator } from './contain.ts';
 import { filterExternalCredentials, isExternalLoginItem } from './external-credentials.ts';
 import { findItemMount, isItemOpen } from './items.ts';
 import { rotationDurationMsMax } from './limits.ts';
-import {
-  evidenceItemId,
-  filterOpenItems,
-  filterUnresolvedItems,
-  formatContainment,
-  formatItem,
-} from './status.ts';
+import { evidenceItemId, filterOpenItems, filterUnresolvedItems, formatContainment, formatItem } from './status.ts';
 import { getStore, listItems } from './store.ts';
 import { findTrustLevel, requireTrustedOperator } from './trust.ts';
 import { sendAsClient } from '../../request/nested-requests.ts';
