@@ -14,7 +14,6 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import { resolveKvPath } from '../../request/kv-path.ts';
 import { isWithin, type Scope, findScope } from '../../request/scope.ts';
 import { getScanState, scanScopes } from '../inventory/credentials.ts';
-import type { MemberFlush } from '../inventory/uses/evidence.ts';
 import {
   iterateCallers,
   iterateDetachedUses,
@@ -23,7 +22,6 @@ import {
   type Use,
   getUsesState,
 } from '../inventory/uses/read-uses.ts';
-import type { CredentialTally } from './credential-tally.ts';
 import { findExternalCredentialLogins } from './external-credentials.ts';
 import {
   createItem,
@@ -35,30 +33,24 @@ import {
   mergeItems,
 } from './items.ts';
 import { aclChecksPerContainmentMax, gapsListedMax, itemsPerContainmentMax } from './limits.ts';
-import { checkRecord } from './record-gaps.ts';
+import { checkRecord, type RecordSearch } from './record-gaps.ts';
 import { describeService, WrittenServices } from './services.ts';
 import { getStore } from './store.ts';
 import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
 import { findExposed, listExposures, listUsedRoutes } from '../../request/inventory/used-routes.ts';
-import type { UnlinkedCredentials } from './unlinked-credentials.ts';
 import { explainSourceVaultTokens, findUnrevoked } from './unrevoked-finder.ts';
 import { readStoredCaller } from '../../apply/inventory/records.ts';
 import { explainUntracedLogins, findOtherEntities, findRedefinedLogins } from './other-entities.ts';
-import type { Runtime } from '../../request/runtime.ts';
 import { findReach, listAcls, listOwnPolicies, type PolicyHolder } from './reach.ts';
 import { findUnnamedPredecessor, scanFormerEntities, scanSecretIdEntities } from './changed-logins.ts';
 import { findApprovalEndMs } from './suspension-monitor.ts';
 import { UseSummary } from './use-summary.ts';
 import { formatSubject } from '../../apply/inventory/keys.ts';
 
-export interface ItemSearch {
-  readonly runtime: Runtime;
+export interface ItemSearch extends RecordSearch {
   readonly call: Pick<Call, 'now' | 'signal'>;
-  readonly tally: CredentialTally;
-  readonly flush: MemberFlush;
   /** The cluster time from which the principal is blocked. */
   readonly untilMs: number;
-  readonly unlinked: UnlinkedCredentials;
 }
 
 export interface FoundItems {

@@ -1,7 +1,16 @@
 import { useRetentionMs } from '../../apply/inventory/limits.ts';
-import { readEvidence } from '../inventory/uses/evidence.ts';
-import type { ItemSearch } from './item-finder.ts';
+import type { Runtime } from '../../request/runtime.ts';
+import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
+import type { CredentialTally } from './credential-tally.ts';
 import { gapsListedMax } from './limits.ts';
+import type { UnlinkedCredentials } from './unlinked-credentials.ts';
+
+export interface RecordSearch {
+  readonly runtime: Runtime;
+  readonly tally: CredentialTally;
+  readonly flush: MemberFlush;
+  readonly unlinked: UnlinkedCredentials;
+}
 
 const rollbackProblem =
   'A restore, recovery or promotion lost the certificates and leases that were issued during its gap. Such a certificate cannot log in, but is on no CRL. Find them in the audit log; replace their CA or wait until they expire, and drop their database users.';
@@ -12,7 +21,7 @@ const rollbackProblem =
  * @returns The problems, and the end of the last restore or promotion in that period, or 0.
  */
 export function checkRecord(
-  { runtime, tally, flush, unlinked }: ItemSearch,
+  { runtime, tally, flush, unlinked }: RecordSearch,
   startMs: number,
   untilMs: number,
 ): { readonly problems: readonly string[]; readonly rollbackMs: number } {
