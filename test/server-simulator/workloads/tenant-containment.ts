@@ -39,7 +39,8 @@ export const workload: Workload = {
       finish: async () => {
         for (const name of names) await world.remove(`sys/auth/${name}`, {}, inRoot);
         await world.remove(`sys/policies/acl/${namespace}`, {}, inRoot);
-        for (const name of [namespace, ...names]) await deleteNamespace(world, name);
+        for (const path of await world.list('sys/namespaces', inRoot))
+          if (path.startsWith(namespace)) await deleteNamespace(world, path.slice(0, -1));
       },
     };
   },
