@@ -47,6 +47,13 @@ export const idempotencyKeyBytesMax = 128;
 /** Maximum size of the namespace and wrap TTL headers. */
 export const headerValueBytesMax = 512;
 
+/** Maximum requests in a batch. They all run at once, so the limit is that of concurrent calls on a gRPC connection. */
+export const batchItemsMax = 128;
+/** Maximum size of a batch. The envelope has no token, and its items are parsed in one event loop turn. */
+export const batchBytesMax: number = unauthenticatedBodyBytesMax;
+/** Time after which a client that does not read the results of its batch is disconnected. */
+export const batchWriteTimeoutMs = 30_000;
+
 /** Maximum JSON nesting depth. V8 can parse deeper than it can stringify, and Vault clients never exceed 10. */
 export const jsonDepthMax = 64;
 /** Maximum number of JSON tokens in a request body. It limits parsing time to about 3 ms. */

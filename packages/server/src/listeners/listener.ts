@@ -16,6 +16,8 @@ export interface ListenerOptions extends PortSharing {
   /** OpenSSL group list for the TLS key exchange. By default, the host's OpenSSL configuration selects the groups. */
   readonly keyExchangeGroups?: string | undefined;
   readonly proxy?: ProxyConfig | undefined;
+  /** Whether to refuse batches, whose items a proxy cannot filter by path. */
+  readonly refusesBatches?: boolean | undefined;
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */

@@ -83,7 +83,11 @@ export function toListenerOptions({
   tls,
   keyExchangeGroups,
   proxy,
-}: ListenerConfig): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'keyExchangeGroups' | 'proxy'> {
+  refusesBatches,
+}: ListenerConfig): Pick<
+  HttpListenerOptions,
+  'host' | 'port' | 'tls' | 'keyExchangeGroups' | 'proxy' | 'refusesBatches'
+> {
   const credentials = tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem };
-  return { host, port, keyExchangeGroups, proxy, tls: credentials };
+  return { host, port, keyExchangeGroups, proxy, refusesBatches, tls: credentials };
 }

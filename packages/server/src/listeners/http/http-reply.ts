@@ -1,6 +1,8 @@
+import type { IncomingMessage } from 'node:http';
 import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { isReadOperation } from '@lockstep/contract/operation';
 import { unknownPolicyWarningPrefix } from '@lockstep/contract/policy-name';
 import type { UnaryResponse } from '../../request/api-request.ts';
 import {
@@ -8,6 +10,9 @@ import {
   isEmptyReadResult,
   buildResponseEnvelope,
 } from '../../request/pipeline/5-respond/response-format.ts';
+import { buildSessionHeader } from './console-session.ts';
+import type { RequestHead } from './http-request.ts';
+import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';
 
 /** A buffered HTTP response. An undefined body is sent as empty. */
 export interface HttpReply {
@@ -20,6 +25,24 @@ export interface HttpReply {
 
 /** The JSON content type. It must have no charset, because hvac compares the whole value before it parses `errors`. */
 export const jsonContentType = 'application/json';
+
+/** Converts an API response to HTTP, enforcing `X-Vault-Index` on reads and returning it on writes. */
+export function buildReply(
+  { stateIndex }: { readonly stateIndex: VaultIndexHeaderInputs | undefined },
+  request: IncomingMessage,
+  known: RequestHead['known'] | undefined,
+  apiResponse: UnaryResponse,
+): HttpReply {
+  const operation = known?.operation ?? 'read';
+  const isRead = isReadOperation(operation);
+  const checkedResponse =
+    isRead && stateIndex !== undefined ? enforceVaultIndexHeader(apiResponse, stateIndex, request) : apiResponse;
+  const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
+  // Only responses to writes carry `X-Vault-Index`, which clients send back to read their own writes.
+  const isWritten = !isRead && apiResponse.kind === 'reply';
+  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatVaultIndexHeader(stateIndex)] : [];
+  return { ...reply, headers: [...reply.headers, ...index, ...buildSessionHeader(known, apiResponse)] };
+}
 
 /** Converts a response to Vault's HTTP format. */
 export function toHttpReply(operation: Operation, path: string, response: UnaryResponse): HttpReply {

@@ -234,7 +234,8 @@ function rejectUnsupportedHeaders(headers: IncomingMessage['headers']): void {
 }
 
 /** Returns the lower-case media type of a Content-Type header, without parameters. */
-const parseMediaType = (header: string | undefined): string => header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+export const parseMediaType = (header: string | undefined): string =>
+  header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 
 /** Returns true for a URL-encoded form. Throws if a PATCH request is not a JSON merge patch (RFC 7396), as in Vault. */ function checkContentType(
   operation: Operation,

@@ -4,13 +4,13 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import { createServer as createTlsServer } from 'node:https';
 import { Socket } from 'node:net';
 import { type SecureContext, type SecureContextOptions, Server as TlsServer } from 'node:tls';
-import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { formatRemoteAddress } from '@lockstep/net/bounded-connections';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
 import type { ApiResponse, RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
 import {
+  batchBytesMax,
   requestBodyBytesMax,
   listenerShutdownGraceMs,
   connectionTimeoutCheckIntervalMs,
@@ -27,15 +27,17 @@ import {
   tlsHandshakeTimeoutMs,
 } from '../limits.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
-import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { rejectAllTokens, ConnectionTracker, type MemoryReservation } from '../connection-tracker.ts';
+import { rejectDisabledBatch } from '../batch.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import { bindServer } from '../port-sharing.ts';
+import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
-import { type HttpReply, toHttpReply } from './http-reply.ts';
+import { batchPath, type HttpBatch, parseHttpBatch, serveHttpBatch } from './http-batch.ts';
+import { buildReply, type HttpReply } from './http-reply.ts';
 import type { ConsoleHandler } from './console-pages.ts';
-import { buildSessionHeader } from './console-session.ts';
 import {
   parseRequestFields,
   allowedMethods,
@@ -52,7 +54,7 @@ import {
   notifyCustomVerbSocketOfRequest,
 } from '@lockstep/net/list-verb';
 import { rejectConnection } from './refused-connection.ts';
-import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';
+import type { VaultIndexHeaderInputs } from './state-index.ts';
 import { isAuthorizationForm, redirectAuthorizationForm } from './authorization-form.ts';
 
 export interface HttpLimits {
@@ -98,6 +100,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<L
     handle: options.handle,
     onRefused: options.onRefused,
     bodyBytesMax: limits.bodyBytesMax,
+    refusesBatches: options.refusesBatches === true,
     pages: options.pages,
     streamedUploadPaths: options.streamedUploadPaths,
     stateIndex: options.stateIndex,
@@ -145,6 +148,7 @@ interface ListenerContext {
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
   readonly bodyBytesMax: number;
+  readonly refusesBatches: boolean;
   readonly pages: ConsoleHandler | undefined;
   readonly streamedUploadPaths: ReadonlySet<string> | undefined;
   readonly stateIndex: VaultIndexHeaderInputs | undefined;
@@ -178,6 +182,11 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
       return await redirectAuthorizationForm(request, response, reservation);
     const head = parseRequestHead(request, origin);
     ({ known } = head);
+    if (known.path === batchPath && known.operation === 'write') {
+      if (listener.refusesBatches) rejectDisabledBatch();
+      const batch = await readBatch(request, response, origin, reservation);
+      return await sendBatch(listener, response, batch, { remote, signal });
+    }
     if (isStreamedUploadRequest(request, listener.streamedUploadPaths)) {
       using body = listener.uploads.open(request, response);
       apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal });
@@ -216,22 +225,48 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
   if (!response.destroyed) send(listener, response, buildReply(listener, request, known, apiResponse));
 }
 
-/** Converts an API response to HTTP, enforcing `X-Vault-Index` on reads and returning it on writes. */
-function buildReply(
-  { stateIndex }: ListenerContext,
+/** Reads the envelope of a batch. It has no token, so its size is that of an unauthenticated request. */
+async function readBatch(
   request: IncomingMessage,
-  known: RequestHead['known'] | undefined,
-  apiResponse: Exclude<ApiResponse, { kind: 'stream' | 'events' }>,
-): HttpReply {
-  const operation = known?.operation ?? 'read';
-  const isRead = isReadOperation(operation);
-  const checkedResponse =
-    isRead && stateIndex !== undefined ? enforceVaultIndexHeader(apiResponse, stateIndex, request) : apiResponse;
-  const reply = toHttpReply(operation, known?.path ?? '', checkedResponse);
-  // Only responses to writes carry `X-Vault-Index`, which clients send back to read their own writes.
-  const isWritten = !isRead && apiResponse.kind === 'reply';
-  const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatVaultIndexHeader(stateIndex)] : [];
-  return { ...reply, headers: [...reply.headers, ...index, ...buildSessionHeader(known, apiResponse)] };
+  response: ServerResponse,
+  origin: RequestOrigin,
+  held: MemoryReservation,
+): Promise<HttpBatch> {
+  const createError = (): LockstepError =>
+    new LockstepError('too-large', `a batch is larger than ${batchBytesMax} bytes`);
+  const body = await readBody(request, response, { held, bytesMax: batchBytesMax, createError });
+  return parseHttpBatch(request, origin, body);
+}
+
+/** Streams the results of a batch. Never rejects: it closes the connection instead, because items may have taken effect. */
+async function sendBatch(
+  listener: ListenerContext,
+  response: ServerResponse,
+  batch: HttpBatch,
+  { remote, signal }: { readonly remote: string; readonly signal: AbortSignal },
+): Promise<void> {
+  const { connections, stateIndex } = listener;
+  response.writeHead(200, {
+    'Cache-Control': 'no-store',
+    'Content-Type': 'application/x-ndjson',
+    // Stops nginx from holding results back until the slowest item has finished.
+    'X-Accel-Buffering': 'no',
+    ...(stateIndex === undefined ? {} : { [epochHeader]: formatEpochHeader(stateIndex) }),
+  });
+  try {
+    await serveHttpBatch(listener, batch, {
+      signal,
+      reserve: () => connections.reserve(remote),
+      authenticate: (token) => connections.authenticate(remote, token),
+      write: (lines, isLast, onSent) =>
+        isLast ? response.end(lines.join(''), onSent) : response.write(lines.join(''), onSent),
+    });
+    response.end();
+    if (listener.isClosing) response.req.socket.end();
+  } catch (error) {
+    if (!(error instanceof LockstepError)) listener.onFault(error, '');
+    connections.close(remote);
+  }
 }
 
 /** Returns a signal that aborts if the connection closes before the response is complete. */

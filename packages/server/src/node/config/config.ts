@@ -31,6 +31,8 @@ export interface ListenerConfig {
   /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
   readonly tls: ListenerTls | undefined;
   readonly proxy?: ProxyConfig;
+  /** The `disable_batches` setting. */
+  readonly refusesBatches?: boolean;
   /** True if `tls_min_version` is `tls13`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
   /** `tls_key_exchange_preferences` as an OpenSSL group list. Undefined keeps the host's groups. */

@@ -58,6 +58,9 @@ const httpKeys = {
   disable_unauthed_generate_root_endpoints: booleanSchema
     .optional()
     .describe('Require a token for `sys/generate-root`. Default: true.'),
+  disable_batches: booleanSchema
+    .optional()
+    .describe('Refuse [batches](batches.md). Set it if a proxy in front of the listener filters requests by path.'),
   ...proxySettingSchemas,
 };
 const listenerKeys = {
@@ -113,6 +116,7 @@ function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
     ...given.address,
     proxy: toProxyConfig(given),
     keyExchangeGroups: given.tls_key_exchange_preferences,
+    refusesBatches: given.disable_batches === true,
     requiresTls13: given.tls_min_version === 'tls13',
     allowsUnauthenticatedGenerateRoot: given.disable_unauthed_generate_root_endpoints === false,
   };

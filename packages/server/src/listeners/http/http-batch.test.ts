@@ -1,0 +1,155 @@
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { createInterface } from 'node:readline';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
+import { batchBytesMax, batchItemsMax } from '../limits.ts';
+import { type HttpListenerOptions, startHttpListener } from './http-server.ts';
+
+interface Line {
+  readonly index: number;
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly body?: string;
+  readonly body_base64?: string;
+}
+
+const reply = ({ requestId, path }: ApiRequest): ApiResponse => ({
+  kind: 'reply',
+  requestId,
+  reply: { data: { path } },
+});
+const get = (path: string, headers = {}): object => ({ method: 'GET', path: `/v1/${path}`, headers });
+
+async function start(options: Partial<HttpListenerOptions> = {}) {
+  const [handled, refused, faults]: [ApiRequest[], RejectedRequest[], unknown[]] = [[], [], []];
+  const listener = await startHttpListener({
+    host: '127.0.0.1',
+    port: 0,
+    stateIndex: { clusterId: 'c', epoch: () => 2, applied: () => 7 },
+    onFault: (error) => faults.push(error),
+    onRefused: async (rejected) => (refused.push(rejected), rejected.refusal),
+    ...options,
+    handle: async (request) => (handled.push(request), await (options.handle ?? reply)(request)),
+  });
+  onTestFinished(async () => {
+    await listener.close();
+    expect(faults).toEqual([]);
+  });
+  const open = async (requests: unknown, headers = {}): Promise<IncomingMessage> => {
+    const outgoing = httpRequest(`http://127.0.0.1:${listener.port}/v1/sys/batch`, {
+      method: 'POST',
+      agent: false,
+      headers: { 'content-type': 'application/json', ...headers },
+    });
+    return (await once(outgoing.end(JSON.stringify({ requests })), 'response'))[0];
+  };
+  const send = async (requests: unknown, headers = {}): Promise<readonly Line[]> => {
+    const lines: Line[] = [];
+    for await (const line of createInterface(await open(requests, headers))) lines.push(JSON.parse(line));
+    return lines.toSorted((a, b) => a.index - b.index);
+  };
+  return { handled, refused, open, send };
+}
+
+test('refuses an invalid envelope before any item starts', async () => {
+  const { handled, open } = await start();
+  const cases: readonly (readonly [unknown, object, number])[] = [
+    [{}, {}, 400],
+    [[get('a'), 0], {}, 400],
+    [[get('a'), { method: 'GET', path: 'a' }], {}, 400],
+    [[{ ...get('a'), body: {} }], {}, 400],
+    [Array.from({ length: batchItemsMax + 1 }, () => get('a')), {}, 400],
+    [[{ ...get('a'), body: 'x'.repeat(batchBytesMax) }], {}, 413],
+    [[get('a')], { 'content-type': 'text/plain' }, 415],
+    [[get('a')], { 'x-vault-token': 'of-a-proxy' }, 400],
+    [[get('a')], { 'x-vault-namespace': 'of-a-proxy' }, 400],
+    [[get('a')], { 'x-lockstep-console': 'session', 'sec-fetch-site': 'same-origin' }, 400],
+  ];
+  for (const [requests, headers, status] of cases)
+    expect((await open(requests, headers)).resume().statusCode).toBe(status);
+  expect(handled).toEqual([]);
+});
+
+test('refuses batches if they are turned off', async () => {
+  const { handled, open } = await start({ refusesBatches: true });
+  expect((await open([get('a')])).resume().statusCode).toBe(405);
+  expect(handled).toEqual([]);
+});
+
+test('refuses and audits each invalid item by itself', async () => {
+  const { handled, refused, send } = await start();
+  const forged = ['X-Forwarded-For', 'Host', 'Cookie', 'X-Lockstep-Console', 'Sec-Fetch-Site', 'Upgrade'];
+  const invalid = [
+    ...forged.map((name) => get('a', { [name]: 'x' })),
+    get('a', { 'x-vault-token': 'a', 'X-Vault-Token': 'b' }),
+    get('a', { 'user-agent': 'a\nb' }),
+    get('a/%2e%2e/b'),
+    { method: 'PUT', path: '/v1/a', body: '{"__proto__":{}}' },
+    { method: 'PUT', path: '/v1/a?b=c' },
+  ];
+  const streams = [
+    get('sys//monitor'),
+    get('sys/storage/raft/snapshot'),
+    { method: 'PUT', path: '/v1/sys/storage/raft/snapshot-force' },
+    { method: 'POST', path: '/v1/sys/batch', body: '{"requests":[]}' },
+  ];
+  const lines = await send([...invalid, ...streams, get('valid')]);
+  expect(lines.map(({ status }) => status)).toEqual([...invalid.map(() => 400), ...streams.map(() => 405), 200]);
+  expect(handled.map(({ path }) => path)).toEqual(['valid']);
+  expect(new Set(refused.map(({ requestId }) => requestId)).size).toBe(invalid.length + streams.length);
+});
+
+test('gives each item its own headers and exact body, and the origin of the envelope', async () => {
+  const forwardedFor = {
+    authorizedCidrs: ['127.0.0.1/32'],
+    hopSkips: 0,
+    rejectsUnauthorized: true,
+    rejectsMissing: true,
+    certificateHeader: undefined,
+    certificateDecoders: [],
+  };
+  const { handled, send } = await start({ proxy: { forwardedFor } });
+  const headers = {
+    'X-Vault-Token': 'one',
+    'X-Vault-Namespace': 'shop',
+    'Idempotency-Key': 'k',
+    'X-Lockstep-New': 'v',
+  };
+  const write = { method: 'PUT', path: '/v1/a', headers, body: '{"n":12345678901234567890}' };
+  const hops = `${'127.0.0.8, '.repeat(100)}127.0.0.9`;
+  const lines = await send([write, get('b?list=true')], { 'x-forwarded-for': hops, 'user-agent': 'envelope' });
+  const [first, second] = handled;
+  expect(first).toMatchObject({ namespace: 'shop', idempotencyKey: 'k', data: { n: '12345678901234567890' } });
+  expect(first?.token?.revealText()).toBe('one');
+  expect(first?.headerValues?.('x-lockstep-new')).toEqual(['v']);
+  expect(second).toMatchObject({ operation: 'list', token: undefined, remoteAddress: '127.0.0.9' });
+  expect(second?.headerValues?.('x-forwarded-for')).toEqual([hops.slice(-512)]);
+  expect(second?.headerValues?.('user-agent')).toEqual([]);
+  expect(lines[0]?.headers).toMatchObject({ 'x-lockstep-epoch': 'c:2', 'x-vault-index': btoa('v1:c:7:2:') });
+  expect(await send([], { 'x-forwarded-for': hops })).toEqual([]);
+});
+
+test('returns results while another item runs, and cancels only that item after a disconnect', async () => {
+  const { handled, open } = await start({
+    handle: async (request) => {
+      if (request.path === 'slow') await once(request.signal, 'abort');
+      return { kind: 'reply', requestId: '', reply: { raw: { contentType: 'a/b', body: Buffer.from([255]) } } };
+    },
+  });
+  const response = await open([get('slow'), get('a'), get('b')]);
+  const [chunk] = await once(response, 'data');
+  const lines = String(chunk).trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ index: 1, body_base64: '/w==' }, { index: 2 }]);
+  response.destroy();
+  await expect.poll(() => handled.map(({ signal }) => signal.aborted)).toEqual([true, false, false]);
+});
+
+test('closes a connection whose results exceed the memory for unauthenticated clients', async () => {
+  const data = { value: 'x'.repeat(1024 * 1024) };
+  const { open } = await start({
+    threadCount: 8,
+    handle: async () => ({ kind: 'reply', requestId: '', reply: { data } }),
+  });
+  await expect(open(Array.from({ length: 8 }, () => get('a')))).rejects.toThrow('socket hang up');
+});
