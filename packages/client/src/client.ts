@@ -235,4 +235,12 @@ export interface ClientOptions {
    * `none`, a lost response yields `unknown`.
    */
   readonly idempotencyKeys?: 'each-write' | 'none';
+  /**
+   * By default, calls that start in the same event loop turn are sent in one batch, and a lone call is sent by itself. Each call keeps
+   * its own token, deadline, retries and outcome. `false` turns batches off.
+   *
+   * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that it needs one
+   * connection. The next batch also starts if the last has returned no further result for 250 ms, or none at all for 2 seconds.
+   */
+  readonly batch?: false | { readonly delayMs: number };
 }

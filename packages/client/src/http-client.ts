@@ -21,13 +21,16 @@ import type {
 } from './client.ts';
 import { ConnectBackoff } from './connect-backoff.ts';
 import { epochHeader } from './epoch-tracker.ts';
+import { combineHttpRequests } from './http-batch.ts';
 import {
+  formatTimeout,
   sendHttpRequest,
   type HttpRequestResult,
   type HttpNodeConnectionPool,
   type HttpRequest,
   openHttpNodeConnectionPool,
   setTrustedCa,
+  type StreamedHttpRequest,
   type TlsSettings,
 } from './http-exchange.ts';
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
@@ -90,19 +93,11 @@ export interface HttpTransport {
 export function openHttpTransport(options: HttpClientOptions): HttpTransport {
   const tls = loadTlsSettings(options);
   const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
-  const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
+  const senders = nodes.map((node) => createSender(node, options));
   const send: HttpTransport['send'] = async (request, attemptContext, parseResult) => {
-    const node = nodes[attemptContext.address];
-    if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
-    const isConnected = Object.keys(node.agent.freeSockets).length > 0;
-    const exchange = (): Promise<HttpRequestResult> => {
-      // The nodes may have moved to another CA since the last connection.
-      if (!isConnected) setTrustedCa(node, reloadCaPem(options));
-      return sendHttpRequest(node, request);
-    };
-    // An overloaded node refuses new connections, but serves the established ones.
-    const backoff = isConnected ? undefined : backoffs[attemptContext.address];
-    const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
+    const [node, sendRequest] = [nodes[attemptContext.address], senders[attemptContext.address]];
+    if (node === undefined || sendRequest === undefined) throw new Error(`no address ${attemptContext.address}`);
+    const response = await sendRequest(request);
     const result = parseResult(response, node);
     if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;
     // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
@@ -115,6 +110,23 @@ export function openHttpTransport(options: HttpClientOptions): HttpTransport {
       for (const { agent } of nodes) agent.destroy();
     },
   };
+}
+
+function createSender(
+  node: HttpNodeConnectionPool,
+  options: HttpClientOptions,
+): (request: HttpRequest) => Promise<HttpRequestResult> {
+  const backoff = new ConnectBackoff(options.connectBackoffMsMax ?? 0);
+  const send = (request: HttpRequest | StreamedHttpRequest): Promise<HttpRequestResult> => {
+    // An overloaded node refuses new connections, but serves the established ones.
+    if (Object.keys(node.agent.freeSockets).length > 0) return sendHttpRequest(node, request);
+    return backoff.run(() => {
+      // The nodes may have moved to another CA since the last connection.
+      setTrustedCa(node, reloadCaPem(options));
+      return sendHttpRequest(node, request);
+    }, request.signal);
+  };
+  return options.batch === false ? send : combineHttpRequests(send, node.address.text, options.batch?.delayMs);
 }
 
 /** Returns the settings for a connection to any of a client's nodes. */
@@ -187,10 +199,6 @@ export function buildRequestTarget(path: string, query: JsonObject): string {
       ),
   );
   return `/v1/${encoded}${pairs.length === 0 ? '' : `?${pairs.join('&')}`}`;
-}
-
-function formatTimeout(ms: number): string {
-  return `${Math.max(1, Math.min(Math.floor(ms), 9_999_999))}ms`;
 }
 
 /** Parses a response in Vault's format. */

@@ -65,6 +65,12 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** A request whose body is built when the connection is ready, and whose response its sender reads. */
+export interface StreamedHttpRequest extends Omit<HttpRequest, 'body'> {
+  readonly body: () => string;
+  readonly readResponse: (response: IncomingMessage, end: (result: HttpRequestResult) => void) => void;
+}
+
 export type HttpRequestResult =
   | {
       readonly kind: 'response';
@@ -79,12 +85,14 @@ export type HttpRequestResult =
 /** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
 export function sendHttpRequest(
   { address, agent }: HttpNodeConnectionPool,
-  request: HttpRequest,
+  request: HttpRequest | StreamedHttpRequest,
 ): Promise<HttpRequestResult> {
   return new Promise((resolve) => {
     const { method, target: path, body } = request;
     const headers =
-      body === undefined ? request.headers : { ...request.headers, 'Content-Length': Buffer.byteLength(body) };
+      body === undefined || typeof body === 'function'
+        ? request.headers
+        : { ...request.headers, 'Content-Length': Buffer.byteLength(body) };
     const target = { host: address.host, port: address.port, method, path, headers, agent, signal: request.signal };
     const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
@@ -108,13 +116,21 @@ export function sendHttpRequest(
               ...('code' in error && error.code === 'ECONNREFUSED' ? { isRefused: true } : {}),
             },
       );
+    const onConnect = (): void => {
+      isConnected = true;
+      if (typeof body === 'function') outgoing.end(body());
+    };
     outgoing.once('socket', (socket) => {
-      if (!socket.connecting) isConnected = true;
-      else socket.once(address.isPlain ? 'connect' : 'secureConnect', () => (isConnected = true));
+      if (!socket.connecting) onConnect();
+      else socket.once(address.isPlain ? 'connect' : 'secureConnect', onConnect);
     });
-    outgoing.once('response', (response) => readResponseBody(response, end, request.responseBytesMax));
+    outgoing.once('response', (response) =>
+      'readResponse' in request
+        ? request.readResponse(response, end)
+        : readResponseBody(response, end, request.responseBytesMax),
+    );
     outgoing.once('error', fail);
-    outgoing.end(body);
+    if (typeof body !== 'function') outgoing.end(body);
   });
 }
 
@@ -140,6 +156,11 @@ export function readResponseBody(
     }),
   );
   response.once('error', (error) => end({ kind: 'lost', message: `response interrupted: ${error.message}` }));
+}
+
+/** Formats the value of `X-Lockstep-Timeout`. */
+export function formatTimeout(ms: number): string {
+  return `${Math.max(1, Math.min(Math.floor(ms), 9_999_999))}ms`;
 }
 
 /**

@@ -22,7 +22,8 @@ export interface HttpRelay {
  */
 export function openHttpRelay(clientOptions: HttpClientOptions): HttpRelay {
   const attempts = new RequestRetrier({ ...clientOptions, idempotencyKeys: 'none' });
-  const transport = openHttpTransport(clientOptions);
+  // Another client's request may have any header, which an item of a batch may not.
+  const transport = openHttpTransport({ ...clientOptions, batch: false });
   const send: HttpRelay['send'] = async (request, options) => {
     const [path = ''] = request.target.slice('/v1/'.length).split('?', 1);
     const operation = /^(GET|HEAD|LIST|SCAN)$/.test(request.method) ? 'read' : 'write';

@@ -19,6 +19,17 @@ export const regionReturnDelayMsMax = 30_000;
 export const responseBytesMax: number = 64 * 1024 * 1024;
 /** Maximum HTTP connections per node. */
 export const socketsPerNodeMax = 256;
+/** The server's limits for a batch. Some bytes are left for the envelope. */
+export const batchItemsMax = 128;
+export const batchBytesMax: number = 63 * 1024;
+/** Largest request that is combined with others. A larger one gains little, and would fill a batch. */
+export const batchItemBytesMax: number = 16 * 1024;
+/** Time without a further result after which a batch no longer delays the next. Its remaining requests are slow. */
+export const batchStallMs = 250;
+/** The same time for a batch that has returned nothing. It is longer, so that a busy node gets no more connections. */
+export const batchSilenceMs = 2_000;
+/** Time for which a client sends single requests to an address that refused a batch. The server may then have been replaced. */
+export const batchRetryDelayMs: number = 10 * 60_000;
 /** Delay before an event subscription is resumed, so that a failing node is not called in a tight loop. */
 export const resubscribeDelayMs = 250;
 /** Maximum size of one event. Events contain only metadata. */

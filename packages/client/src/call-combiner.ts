@@ -1,0 +1,202 @@
+import { batchBytesMax, batchItemsMax, batchRetryDelayMs, batchSilenceMs, batchStallMs } from './limits.ts';
+
+/** One attempt of a call. */
+export interface CombinedRequest {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How a protocol sends requests to one node. */
+export interface BatchProtocol<Request, Result> {
+  /** Returns an upper bound of the request's bytes in a batch, or undefined if it must be sent by itself. */
+  readonly measure: (request: Request) => number | undefined;
+  readonly sendAlone: (request: Request) => Promise<Result>;
+  /**
+   * Sends a batch. Returns the result of the requests that got none of their own, or `unsupported` if the server has refused the
+   * batch without starting any.
+   */
+  readonly sendBatch: (batch: OutgoingBatch<Request, Result>) => Promise<Result | 'unsupported'>;
+  /** Returns the result of a request that ended without a response. */
+  readonly fail: (reason: string, isSent: boolean) => Result;
+}
+
+export interface OutgoingBatch<Request, Result> extends CombinedRequest {
+  /** Returns the requests that are still wanted, with their remaining time. Call it once, when the connection is ready. */
+  readonly takeRequests: () => readonly Request[];
+  /** Delivers the result for an index of `takeRequests`. */
+  readonly onResult: (index: number, result: Result) => void;
+}
+
+interface Call<Request, Result> {
+  readonly request: Request;
+  readonly bytes: number;
+  /** On the clock of `performance.now()`. */
+  readonly deadlineMs: number;
+  /** Ends the call. Later results are ignored. */
+  readonly settle: (result: Result | Promise<Result>) => void;
+  state: 'waiting' | 'sent' | 'settled';
+  /** Tells the call's batch that the call has timed out or was cancelled. */
+  onGiveUp?: () => void;
+}
+
+/**
+ * Combines concurrent requests to one node into batches. It works below the retries: each request has its own timeout, signal and
+ * result, and is sent again only if the server has refused the whole batch. A request counts as not sent only if it never will be.
+ */
+export class CallCombiner<Request extends CombinedRequest, Result> {
+  readonly #protocol: BatchProtocol<Request, Result>;
+  readonly #delayMs: number | undefined;
+  readonly #queue = new Set<Call<Request, Result>>();
+  /** Whether a flush is scheduled, or waits for the batch in flight. */
+  #isBusy = false;
+  #unsupportedUntilMs = 0;
+
+  /** @param delayMs - See `ClientOptions.batch`. */
+  constructor(protocol: BatchProtocol<Request, Result>, delayMs: number | undefined) {
+    this.#protocol = protocol;
+    this.#delayMs = delayMs;
+  }
+
+  send(request: Request): Promise<Result> {
+    const { signal, timeoutMs } = request;
+    const bytes = this.#isSupported() && signal?.aborted !== true ? this.#protocol.measure(request) : undefined;
+    if (bytes === undefined) return this.#protocol.sendAlone(request);
+    return new Promise((resolve) => {
+      const giveUp = (reason: string): void => {
+        call.settle(this.#protocol.fail(reason, call.state === 'sent'));
+        call.onGiveUp?.();
+      };
+      const onAbort = (): void => giveUp('the request was cancelled');
+      const timer = setTimeout(() => giveUp(`no response within ${Math.round(timeoutMs)} ms`), timeoutMs);
+      signal?.addEventListener('abort', onAbort);
+      const settle = (result: Result | Promise<Result>): void => {
+        call.state = 'settled';
+        this.#queue.delete(call);
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', onAbort);
+        resolve(result);
+      };
+      const deadlineMs = performance.now() + timeoutMs;
+      const call: Call<Request, Result> = { request, bytes, deadlineMs, settle, state: 'waiting' };
+      this.#queue.add(call);
+      this.#schedule();
+    });
+  }
+
+  #isSupported(): boolean {
+    return performance.now() >= this.#unsupportedUntilMs;
+  }
+
+  #schedule(): void {
+    if (this.#isBusy || this.#queue.size === 0) return;
+    this.#isBusy = true;
+    if (this.#delayMs === undefined) setImmediate(() => this.#flushAll());
+    else setTimeout(() => this.#flushOne(), this.#delayMs);
+  }
+
+  #flushAll(): void {
+    this.#isBusy = false;
+    while (this.#queue.size > 0) void this.#dispatch(this.#takeCalls(), () => undefined);
+  }
+
+  /** Sends one batch, and schedules the next when this one has ended or stalled. */
+  #flushOne(): void {
+    if (this.#queue.size === 0 || !this.#isSupported()) return this.#flushAll();
+    let isReleased = false;
+    const release = (): void => {
+      clearTimeout(timer);
+      if (isReleased) return;
+      isReleased = true;
+      this.#isBusy = false;
+      this.#schedule();
+    };
+    let timer = setTimeout(release, batchSilenceMs);
+    const onProgress = (): void => {
+      clearTimeout(timer);
+      timer = setTimeout(release, batchStallMs);
+    };
+    void this.#dispatch(this.#takeCalls(), onProgress).then(release);
+  }
+
+  #takeCalls(): readonly Call<Request, Result>[] {
+    const calls: Call<Request, Result>[] = [];
+    let bytes = 0;
+    for (const call of this.#queue) {
+      bytes += call.bytes;
+      if (calls.length === batchItemsMax || (calls.length > 0 && bytes > batchBytesMax)) break;
+      calls.push(call);
+      this.#queue.delete(call);
+    }
+    return calls;
+  }
+
+  /** Settles every call. Never rejects. */
+  async #dispatch(calls: readonly Call<Request, Result>[], onProgress: () => void): Promise<void> {
+    if (calls.length > 1 && this.#isSupported()) {
+      try {
+        const result = await this.#sendBatch(calls, onProgress);
+        if (result !== 'unsupported') return calls.forEach((call) => call.settle(result));
+      } catch (error) {
+        return calls.filter(isUnsettled).forEach((call) => call.settle(Promise.reject(error)));
+      }
+      this.#unsupportedUntilMs = performance.now() + batchRetryDelayMs;
+    }
+    const alone = calls.filter(isUnsettled).map((call) => {
+      const sending = this.#protocol.sendAlone(withRemainingTime(call));
+      call.settle(sending);
+      return sending;
+    });
+    await Promise.allSettled(alone);
+  }
+
+  async #sendBatch(calls: readonly Call<Request, Result>[], onProgress: () => void): Promise<Result | 'unsupported'> {
+    const abandoned = new AbortController();
+    let sent: readonly Call<Request, Result>[] | undefined;
+    let resultCount = 0;
+    let last: (() => void) | undefined;
+    // A disconnect tells the server that nobody waits. An attempt to connect runs to its timeout, which starts the backoff.
+    const abandonIfUnwanted = (): void => {
+      const isCancellable = sent !== undefined || calls.every(({ request }) => request.signal?.aborted === true);
+      if (isCancellable && !calls.some(isUnsettled)) abandoned.abort();
+    };
+    for (const call of calls) call.onGiveUp = abandonIfUnwanted;
+    const result = await this.#protocol.sendBatch({
+      signal: abandoned.signal,
+      timeoutMs: Math.max(...calls.map(({ deadlineMs }) => deadlineMs)) - performance.now(),
+      takeRequests: () => {
+        sent = calls.filter(isUnsettled);
+        for (const call of sent) call.state = 'sent';
+        return sent.map(withRemainingTime);
+      },
+      onResult: (index, own) => {
+        onProgress();
+        if (++resultCount === sent?.length) {
+          // Let the response end first, so that the caller finds the connection free.
+          last = () => sent?.[index]?.settle(own);
+          setImmediate(last);
+          return;
+        }
+        sent?.[index]?.settle(own);
+        abandonIfUnwanted();
+      },
+    });
+    last?.();
+    return result;
+  }
+}
+
+function isUnsettled({ state }: Pick<Call<unknown, unknown>, 'state'>): boolean {
+  return state !== 'settled';
+}
+
+function withRemainingTime<Request>({
+  request,
+  deadlineMs,
+}: Pick<Call<Request, never>, 'request' | 'deadlineMs'>): Request {
+  return { ...request, timeoutMs: Math.max(1, deadlineMs - performance.now()) };
+}
+
+/** Returns false for streams, and for the routes that work on a sealed Vault, which answers a batch with 503. */
+export function isBatchablePath(path: string): boolean {
+  return !/^\/*sys\/(?:batch|monitor|storage\/raft\/|health|init|leader|seal-status|unseal)/.test(path);
+}

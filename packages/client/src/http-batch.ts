@@ -1,0 +1,111 @@
+// The client's side of `POST /v1/sys/batch`.
+import type { IncomingMessage } from 'node:http';
+import { CallCombiner, isBatchablePath, type OutgoingBatch } from './call-combiner.ts';
+import {
+  formatTimeout,
+  type HttpRequest,
+  type HttpRequestResult,
+  readResponseBody,
+  type StreamedHttpRequest,
+} from './http-exchange.ts';
+import { batchItemBytesMax, responseBytesMax } from './limits.ts';
+
+type Send = (request: HttpRequest | StreamedHttpRequest) => Promise<HttpRequestResult>;
+type Batch = OutgoingBatch<HttpRequest, HttpRequestResult>;
+
+/** Returns a function that is like `send`, but combines concurrent requests. */
+export function combineHttpRequests(
+  send: Send,
+  address: string,
+  delayMs: number | undefined,
+): (request: HttpRequest) => Promise<HttpRequestResult> {
+  const combiner = new CallCombiner<HttpRequest, HttpRequestResult>(
+    {
+      measure,
+      sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
+      sendBatch: (batch) => sendBatch(send, batch),
+      fail: (reason, isSent) =>
+        isSent
+          ? { kind: 'lost', message: `no response from ${address}: ${reason}` }
+          : { kind: 'not-sent', message: `cannot connect to ${address}: ${reason}` },
+    },
+    delayMs,
+  );
+  return (request) => combiner.send(request);
+}
+
+function measure(request: HttpRequest): number | undefined {
+  const { body = '', target } = request;
+  if (typeof body !== 'string' || body.length > batchItemBytesMax || request.responseBytesMax !== undefined)
+    return undefined;
+  if (!isBatchablePath(target.slice('/v1/'.length))) return undefined;
+  const bytes = Buffer.byteLength(JSON.stringify(toItem(request))) + 1;
+  return bytes > batchItemBytesMax ? undefined : bytes;
+}
+
+function toItem(request: HttpRequest): object {
+  return { method: request.method, path: request.target, headers: updateTimeout(request), body: request.body };
+}
+
+/** Deducts the time in the queue from the timeout that the server sees. */
+function updateTimeout({ headers, timeoutMs }: HttpRequest): HttpRequest['headers'] {
+  return { ...headers, 'X-Lockstep-Timeout': formatTimeout(timeoutMs) };
+}
+
+async function sendBatch(send: Send, batch: Batch): Promise<HttpRequestResult | 'unsupported'> {
+  const result = await send({
+    method: 'POST',
+    target: '/v1/sys/batch',
+    headers: { 'Content-Type': 'application/json', 'X-Vault-Request': 'true' },
+    body: () => JSON.stringify({ requests: batch.takeRequests().map(toItem) }),
+    timeoutMs: batch.timeoutMs,
+    signal: batch.signal,
+    readResponse: (response, end) =>
+      response.statusCode === 200 && response.headers['content-type']?.startsWith('application/x-ndjson') === true
+        ? readResults(response, batch, end)
+        : readResponseBody(response, end),
+  });
+  // A 5xx status may come from a proxy that has passed the batch on. It applies to each request, as does a rate limit.
+  if (result.kind !== 'response' || result.status >= 500 || result.status === 429) return result;
+  return result.status >= 300 ? 'unsupported' : { kind: 'lost', message: 'the response to a batch has no results' };
+}
+
+/** Delivers each line as it arrives. Requests without a line are lost. */
+function readResults(response: IncomingMessage, batch: Batch, end: (result: HttpRequestResult) => void): void {
+  let partial = '';
+  response.setEncoding('utf8');
+  response.on('data', (chunk: string) => {
+    const lines = chunk.split('\n');
+    lines[0] = partial + lines[0];
+    partial = lines.pop() ?? '';
+    if (!lines.every((line) => deliverResult(line, batch))) response.destroy(new Error('malformed result in a batch'));
+    // Base64 and escapes make a line longer than its body.
+    else if (partial.length > 2 * responseBytesMax)
+      response.destroy(new Error(`response exceeds ${responseBytesMax} bytes`));
+  });
+  response.once('end', () => end({ kind: 'lost', message: 'the response to a batch lacks a result' }));
+  response.once('error', (error) => end({ kind: 'lost', message: `response interrupted: ${error.message}` }));
+}
+
+interface ResultLine {
+  readonly index: number;
+  readonly status: number;
+  readonly headers: IncomingMessage['headers'] | null;
+  readonly body?: string;
+  readonly body_base64?: string;
+}
+
+/** Returns false if the line is malformed. */
+function deliverResult(line: string, batch: Batch): boolean {
+  try {
+    const { index, status, headers, body = '', body_base64: encoded } = JSON.parse(line) as ResultLine;
+    if (!Number.isInteger(index) || !Number.isInteger(status) || typeof headers !== 'object' || headers === null)
+      return false;
+    const bytes = encoded === undefined ? Buffer.from(body) : Buffer.from(encoded, 'base64');
+    batch.onResult(index, { kind: 'response', status, headers, body: bytes });
+    return true;
+  } catch {
+    // Discard the parse error, because its message may quote a secret.
+    return false;
+  }
+}

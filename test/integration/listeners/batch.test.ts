@@ -1,0 +1,72 @@
+import { open } from 'node:fs/promises';
+import { type Client, openHttpClient, requireApplied } from '@lockstep/client';
+import { Raft } from '@lockstep/core/raft/raft';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+
+let node: TestNode;
+beforeAll(async () => {
+  node = await startTestNode({ hasKv: true, workers: 0 });
+  await node.data('PUT', 'secret/data/app', { data: { a: 'b' } });
+});
+afterAll(() => node.close());
+
+describe.each(['HTTP'])('a batch over %s', (protocol) => {
+  let client: Client;
+  beforeAll(() => {
+    client = openHttpClient({ addresses: [node.http], token: node.rootToken });
+    return client.close;
+  });
+
+  test('gives each item its own token, wrapping, idempotency key and audit lines', async () => {
+    const created = await client.request('write', 'auth/token/create', { policies: ['default'] });
+    const token = String(requireApplied(created).auth?.['client_token']);
+    const path = `secret/data/${protocol}`;
+    const write = () => client.request('write', path, { data: { a: 'b' } }, { idempotencyKey: protocol });
+    const start = node.audited.length;
+    const outcomes = await Promise.all([
+      client.request('read', 'secret/data/app'),
+      client.request('read', 'secret/data/app', {}, { token }),
+      client.request('read', 'secret/data/app', {}, { token: '' }),
+      client.request('read', 'secret/data/app', {}, { wrapSeconds: 60 }),
+      write(),
+    ]);
+    expect(outcomes).toMatchObject([
+      { data: { data: { a: 'b' } } },
+      { code: 'denied' },
+      { code: 'denied', subcode: 'missing-token' },
+      { wrapped: { ttlSeconds: 60 } },
+      { data: { version: 1 } },
+    ]);
+    const lines = node.audited
+      .slice(start)
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(new Set(lines.filter(({ type }) => type === 'response').map(({ request }) => request.id)).size).toBe(5);
+    const [repeated] = await Promise.all([write(), client.request('read', path)]);
+    expect(repeated).toMatchObject({ data: { version: 1 } });
+  });
+
+  test('shares quorum rounds, log entries and audit flushes between its items', async () => {
+    await using file = await open(node.auditFile);
+    const rounds = vi.spyOn(Raft.prototype, 'readIndex');
+    const fileWrites = vi.spyOn(Object.getPrototypeOf(file), 'write');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const firstIndex = node.server.context.pendingWrites.appliedIndex;
+    const outcomes = await Promise.all(
+      Array.from({ length: 50 }, (_, at) => client.request('write', `secret/data/${protocol}-${at}`, { data: { at } })),
+    );
+    outcomes.forEach((outcome) => requireApplied(outcome));
+    const counts = {
+      rounds: rounds.mock.calls.length,
+      entries: node.server.context.pendingWrites.appliedIndex - firstIndex,
+      flushes: fileWrites.mock.calls.filter(([bytes]) => String(bytes).includes(`${protocol}-`)).length,
+    };
+    // The scheduler divides the handlers of a slow machine between turns, and background jobs add their own work.
+    expect(counts.rounds).toBeLessThanOrEqual(3);
+    expect(counts.entries).toBeLessThanOrEqual(25);
+    expect(counts.flushes).toBeLessThanOrEqual(25);
+  });
+});
