@@ -8,6 +8,7 @@ export interface CombinedRequest {
 
 /** How a protocol sends requests to one node. */
 export interface BatchProtocol<Request, Result> {
+  readonly address: string;
   /** Returns an upper bound of the request's bytes in a batch, or undefined if it must be sent by itself. */
   readonly measure: (request: Request) => number | undefined;
   readonly sendAlone: (request: Request) => Promise<Result>;
@@ -17,7 +18,7 @@ export interface BatchProtocol<Request, Result> {
    */
   readonly sendBatch: (batch: OutgoingBatch<Request, Result>) => Promise<Result | 'unsupported'>;
   /** Returns the result of a request that ended without a response. */
-  readonly fail: (reason: string, isSent: boolean) => Result;
+  readonly fail: (message: string, isSent: boolean) => Result;
 }
 
 export interface OutgoingBatch<Request, Result> extends CombinedRequest {
@@ -63,7 +64,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     if (bytes === undefined) return this.#protocol.sendAlone(request);
     return new Promise((resolve) => {
       const giveUp = (reason: string): void => {
-        call.settle(this.#protocol.fail(reason, call.state === 'sent'));
+        const { address, fail } = this.#protocol;
+        const isSent = call.state === 'sent';
+        call.settle(fail(`${isSent ? 'no response from' : 'cannot connect to'} ${address}: ${reason}`, isSent));
         call.onGiveUp?.();
       };
       const onAbort = (): void => giveUp('the request was cancelled');
@@ -194,9 +197,4 @@ function withRemainingTime<Request>({
   deadlineMs,
 }: Pick<Call<Request, never>, 'request' | 'deadlineMs'>): Request {
   return { ...request, timeoutMs: Math.max(1, deadlineMs - performance.now()) };
-}
-
-/** Returns false for streams, and for the routes that work on a sealed Vault, which answers a batch with 503. */
-export function isBatchablePath(path: string): boolean {
-  return !/^\/*sys\/(?:batch|monitor|storage\/raft\/|health|init|leader|seal-status|unseal)/.test(path);
 }

@@ -1,6 +1,6 @@
 // One attempt of a gRPC call on one node.
 import type { EventEmitter } from 'node:events';
-import { type Client as Channel, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { type Client as Channel, Metadata, status, type StatusObject } from '@grpc/grpc-js';
 import { discardStaleResult, type RequestAttemptParams, type RequestAttemptResult } from './attempts.ts';
 import { epochHeader } from './epoch-tracker.ts';
 import { decodeErrorCode, decodeErrorSubcode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
@@ -55,7 +55,7 @@ export function createResultMapper(
   call: EventEmitter,
   address: string,
   { epochs }: RequestAttemptParams,
-): (error: ServiceError | null, data?: Message) => RequestAttemptResult<Message> {
+): (error: StatusObject | null, data?: Message) => RequestAttemptResult<Message> {
   let epoch: unknown;
   call.once('metadata', (headers: Metadata) => ([epoch] = headers.get(epochHeader)));
   return (error, data = {}) => {
@@ -77,7 +77,7 @@ export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
 /**
  * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
  */
-function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
+function classifyError(error: StatusObject, address: string): RequestAttemptResult<never> {
   const [details] = error.metadata.get('grpc-status-details-bin');
   if (!Buffer.isBuffer(details)) return classifyByStatus(error, address);
   const code = decodeErrorCode(details);
@@ -96,7 +96,7 @@ function classifyError(error: ServiceError, address: string): RequestAttemptResu
   };
 }
 
-function classifyByStatus(error: ServiceError, address: string): RequestAttemptResult<never> {
+function classifyByStatus(error: StatusObject, address: string): RequestAttemptResult<never> {
   switch (error.code) {
     // The gRPC server returns UNIMPLEMENTED before any handler runs, so the request had no effect.
     case status.UNIMPLEMENTED:
@@ -114,7 +114,7 @@ function classifyByStatus(error: ServiceError, address: string): RequestAttemptR
  * Returns whether a gRPC size error was caused by the request rather than the response. grpc-js uses the same wording
  * for both. They are distinguished by the size limit quoted in the message.
  */
-function isRequestTooLarge({ details }: ServiceError): boolean {
+function isRequestTooLarge({ details }: StatusObject): boolean {
   const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
   return limit !== undefined && Number(limit) !== responseBytesMax;
 }

@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import {
+  type handleServerStreamingCall,
   Metadata,
   type MethodDefinition,
   Server,
@@ -38,8 +39,10 @@ function defineMethod(path: string, name: string): MethodDefinition<Message, Mes
   };
 }
 
-async function startServer(handler: Handler): Promise<string> {
+async function startServer(handler: Handler, onBatch?: handleServerStreamingCall<Message, Message>): Promise<string> {
   const server = new Server();
+  const batch = { ...defineMethod('/lockstep.sys.v1.SysService/Batch', 'Batch'), responseStream: true };
+  if (onBatch !== undefined) server.addService({ Batch: batch }, { Batch: onBatch });
   server.addService(
     {
       Call: defineMethod('/lockstep.sys.v1.SysService/Call', 'Call'),
@@ -228,3 +231,21 @@ test('an abort ends the retries', async () => {
   const outcome = await client.pki.issueCertificate({ role: 'web' }, { signal: AbortSignal.timeout(50) });
   expect(outcome).toMatchObject({ kind: 'refused', code: 'cancelled' });
 });
+
+test('sends concurrent calls by themselves to a server without batches', async () => {
+  const client = createClient([await startServer(ok)], { idempotencyKeys: 'none' });
+  const outcomes = await Promise.all(['a', 'b'].map((path) => client.request('write', path)));
+  expect(outcomes).toMatchObject([{ data: { a: 1 } }, { data: { a: 1 } }]);
+});
+
+test.each([status.OK, status.UNAVAILABLE, status.UNIMPLEMENTED])(
+  'reports unanswered writes as unknown if a batch ends with status %d after a result',
+  async (code) => {
+    const address = await startServer(ok, (call) => {
+      call.write({ results: [{ index: 1 }] }, () => (code === status.OK ? call.end() : call.emit('error', { code })));
+    });
+    const client = createClient([address], { idempotencyKeys: 'none' });
+    const outcomes = await Promise.all(['a', 'b'].map((path) => client.request('write', path)));
+    expect(outcomes).toMatchObject([{ kind: 'unknown' }, { kind: 'applied' }]);
+  },
+);

@@ -13,6 +13,7 @@ import type {
   RequestOptions,
 } from './client.ts';
 import { type EventSource, streamEvents } from './event-stream.ts';
+import { combineGrpcCalls, type UnarySender } from './grpc-batch.ts';
 import { callUnary, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { openChannel } from './grpc-channel.ts';
 import { compileCodec, type Message } from './message-codec.ts';
@@ -30,6 +31,7 @@ type Rpc = Pick<RpcSchema, 'path' | 'request' | 'response'>;
 
 const defaultPort = 8202;
 const callRpc: Rpc = { path: '/lockstep.sys.v1.SysService/Call', request: 'CallRequest', response: 'CallResponse' };
+const batchRpc: Rpc = { path: '/lockstep.sys.v1.SysService/Batch', request: 'BatchRequest', response: 'BatchResponse' };
 const subscribeRpc: Rpc = {
   path: '/lockstep.sys.v1.EventService/Subscribe',
   request: 'EventSubscribeRequest',
@@ -86,9 +88,13 @@ export function openClient(options: ClientOptions): GrpcClient {
   };
 }
 
+interface GrpcNode extends GrpcNodeConnection {
+  readonly send: UnarySender;
+}
+
 class GrpcTransport {
   readonly #retrier: RequestRetrier;
-  readonly #nodes: readonly GrpcNodeConnection[];
+  readonly #nodes: readonly GrpcNode[];
   /** The codecs by gRPC path. They are compiled on first use, because a service calls few of the RPCs. */
   readonly #methods = new Map<string, GrpcMethod>();
   readonly #closing = new AbortController();
@@ -97,7 +103,11 @@ class GrpcTransport {
     this.#retrier = new RequestRetrier(options);
     const tls = loadTlsMaterial(options);
     const addresses = listAddresses(options).map((text) => parseAddress(text, defaultPort));
-    this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, tls) }));
+    this.#nodes = addresses.map((address) => {
+      const node = { address: address.text, channel: openChannel(address, tls) };
+      if (options.batch === false) return { ...node, send: (...call) => callUnary(node, ...call) };
+      return { ...node, send: combineGrpcCalls(node, () => this.#getMethod(batchRpc), options.batch?.delayMs) };
+    });
     // Remove the listener limit, because every event subscription adds a listener to this signal.
     setMaxListeners(0, this.#closing.signal);
   }
@@ -111,7 +121,7 @@ class GrpcTransport {
     return this.#retrier.run(operation, options, async (attempt) =>
       this.#closing.signal.aborted
         ? { kind: 'refused', code: 'cancelled', message: 'the client is closed' }
-        : await callUnary(this.#getNode(attempt), method, message, attempt),
+        : await this.#getNode(attempt).send(method, message, attempt),
     );
   }
 
@@ -147,7 +157,7 @@ class GrpcTransport {
     for (const { channel } of this.#nodes) channel.close();
   }
 
-  #getNode({ address }: RequestAttemptParams): GrpcNodeConnection {
+  #getNode({ address }: RequestAttemptParams): GrpcNode {
     const node = this.#nodes[address];
     if (node === undefined) throw new Error(`no address ${address}`);
     return node;

@@ -1,6 +1,6 @@
 // The client's side of `POST /v1/sys/batch`.
 import type { IncomingMessage } from 'node:http';
-import { CallCombiner, isBatchablePath, type OutgoingBatch } from './call-combiner.ts';
+import { CallCombiner, type OutgoingBatch } from './call-combiner.ts';
 import {
   formatTimeout,
   type HttpRequest,
@@ -21,24 +21,25 @@ export function combineHttpRequests(
 ): (request: HttpRequest) => Promise<HttpRequestResult> {
   const combiner = new CallCombiner<HttpRequest, HttpRequestResult>(
     {
+      address,
       measure,
       sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
       sendBatch: (batch) => sendBatch(send, batch),
-      fail: (reason, isSent) =>
-        isSent
-          ? { kind: 'lost', message: `no response from ${address}: ${reason}` }
-          : { kind: 'not-sent', message: `cannot connect to ${address}: ${reason}` },
+      fail: (message, isSent) => ({ kind: isSent ? 'lost' : 'not-sent', message }),
     },
     delayMs,
   );
   return (request) => combiner.send(request);
 }
 
+/** Streams, and the routes that work on a sealed Vault, which answers a batch with 503. */
+const unbatchedTargets = /^\/v1\/+sys\/(?:batch|monitor|storage\/raft\/|health|init|leader|seal-status|unseal)/;
+
 function measure(request: HttpRequest): number | undefined {
   const { body = '', target } = request;
   if (typeof body !== 'string' || body.length > batchItemBytesMax || request.responseBytesMax !== undefined)
     return undefined;
-  if (!isBatchablePath(target.slice('/v1/'.length))) return undefined;
+  if (unbatchedTargets.test(target)) return undefined;
   const bytes = Buffer.byteLength(JSON.stringify(toItem(request))) + 1;
   return bytes > batchItemBytesMax ? undefined : bytes;
 }

@@ -623,4 +623,8 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   TransitDeleteKeyResponse: { warnings: [1, 'string', 'repeated'] },
   CallRequest: { operation: [1, 'int32'], path: [2, 'string'], data_json: [3, 'bytes'] },
   CallResponse: { request_id: [1, 'string'], data_json: [2, 'bytes'], auth_json: [3, 'bytes'], warnings: [4, 'string', 'repeated'], raw: [5, 'bytes'], content_type: [6, 'string'], lease_id: [7, 'string'], renewable: [8, 'bool'], lease_duration: [9, 'uint64'], status: [10, 'uint32'], wrap_info_json: [11, 'bytes'] },
+  BatchRequest: { calls: [1, 'BatchCall', 'repeated'] },
+  BatchCall: { method: [1, 'string'], request: [2, 'bytes'], metadata: [3, 'string', 'map'], timeout_ms: [4, 'uint32'] },
+  BatchResponse: { results: [1, 'BatchResult', 'repeated'] },
+  BatchResult: { index: [1, 'uint32'], code: [2, 'uint32'], message: [3, 'string'], status_details: [4, 'bytes'], response: [5, 'bytes'] },
 };

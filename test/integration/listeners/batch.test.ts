@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { type Client, openHttpClient, requireApplied } from '@lockstep/client';
+import { type Client, openClient, openHttpClient, requireApplied } from '@lockstep/client';
 import { Raft } from '@lockstep/core/raft/raft';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -12,10 +12,14 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-describe.each(['HTTP'])('a batch over %s', (protocol) => {
+describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
   let client: Client;
   beforeAll(() => {
-    client = openHttpClient({ addresses: [node.http], token: node.rootToken });
+    const token = node.rootToken;
+    client =
+      protocol === 'HTTP'
+        ? openHttpClient({ addresses: [node.http], token })
+        : openClient({ addresses: [`http://${node.grpc}`], token });
     return client.close;
   });
 
@@ -45,6 +49,9 @@ describe.each(['HTTP'])('a batch over %s', (protocol) => {
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(new Set(lines.filter(({ type }) => type === 'response').map(({ request }) => request.id)).size).toBe(5);
+    require('fs').appendFileSync(
+      JSON.stringify([outcomes[1], await client.request('read', 'secret/data/app', {}, { token })]),
+    );
     const [repeated] = await Promise.all([write(), client.request('read', path)]);
     expect(repeated).toMatchObject({ data: { version: 1 } });
   });

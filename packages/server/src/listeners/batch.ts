@@ -7,6 +7,7 @@ import type { ApiRequest, RequestHandler, UnaryResponse } from '../request/api-r
 import type { MemoryReservation } from './connection-tracker.ts';
 import { validateHeaderValue } from './credentials.ts';
 import {
+  batchBytesMax,
   batchItemsMax,
   batchWriteTimeoutMs,
   headerBytesMax,
@@ -130,6 +131,10 @@ export function checkBatchEnvelope(headerNames: readonly string[], itemCount: nu
     throw new LockstepError('invalid-input', `a batch can contain at most ${batchItemsMax} requests`);
 }
 
+export function createBatchTooLargeError(): LockstepError {
+  return new LockstepError('too-large', `a batch is larger than ${batchBytesMax} bytes`);
+}
+
 export function rejectDisabledBatch(): never {
   throw new LockstepError('unsupported-operation', 'this listener has disable_batches; send each request by itself');
 }
@@ -142,7 +147,9 @@ export function parseItemHeaders(sent: unknown = {}): ItemHeaders {
   const headers: { [name: string]: string } = {};
   for (const [sentName, value] of Object.entries(sent)) {
     const name = sentName.toLowerCase();
-    if (!/^[a-z0-9-]{1,64}$/.test(name)) throw new LockstepError('invalid-input', 'malformed header name');
+    // gRPC reserves the suffix `-bin` for binary values.
+    if (!/^[a-z0-9-]{1,64}$/.test(name) || name.endsWith('-bin'))
+      throw new LockstepError('invalid-input', 'malformed header name');
     if (!isItemHeader(name) || name === 'x-lockstep-console')
       throw new LockstepError('invalid-input', `a request in a batch cannot have the header ${name}`);
     if (typeof value !== 'string' || Object.hasOwn(headers, name))

@@ -289,7 +289,7 @@ describe('routing', () => {
   });
 
   /** The generic and snapshot methods, which are not in the RPC table. */
-  const unmappedMethods = ['Call', 'SaveSnapshot', 'RestoreSnapshot'];
+  const unmappedMethods = ['Call', 'Batch', 'SaveSnapshot', 'RestoreSnapshot'];
 
   test('the RPC table lists exactly the typed methods of each service', () => {
     for (const [service, rpcs] of Object.entries(rpcTable)) {

@@ -13,9 +13,8 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { LockstepError } from '@lockstep/contract/errors';
+import type { ServiceDefinition } from '@grpc/proto-loader';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
-import type { RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
 import {
   requestBodyBytesMax,
   listenerShutdownGraceMs,
@@ -27,24 +26,17 @@ import {
   grpcStreamsMax,
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
-import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/pipeline/5-respond/response-format.ts';
 import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import type { ClusterEpoch } from '../epoch-header.ts';
 import { withEpochMetadata } from './epoch-metadata.ts';
-import { toGrpcError } from './grpc-error.ts';
+import { type BatchableMethod, type GrpcBatchListener, serveGrpcBatch } from './grpc-batch.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
-import {
-  type GrpcClientOriginResolver,
-  parseGrpcCallMetadata,
-  parseGenericCall,
-  type GrpcMessage,
-  describeRejectedCall,
-  type RouteRequest,
-} from './grpc-request.ts';
+import { parseGenericCall, type GrpcMessage } from './grpc-request.ts';
 import { serveSnapshotDownload, serveSnapshotUpload } from './grpc-streams.ts';
+import { answerUnaryCall, type UnaryMethod } from './grpc-unary.ts';
 import { HealthService } from './health.ts';
 import { createErrorFieldNameMapper } from './invalid-field.ts';
 import { createMessageLimitInterceptor } from './message-limits.ts';
@@ -52,7 +44,7 @@ import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '
 import { addReflectionService } from './reflection.ts';
 import { type RpcRoute, rpcTable } from './rpc-table.ts';
 import { createTypedRequestParser } from './typed-request.ts';
-import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
+import { withStrictDecoding } from './strict-message.ts';
 
 export interface GrpcListenerOptions extends ListenerOptions {
   /** Returns the status that the health service reports. */
@@ -85,6 +77,9 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
   const listener: ListenerContext = {
     closing: closing.signal,
     unansweredCalls: new Set(),
+    methods: new Map(),
+    connections,
+    refusesBatches: options.refusesBatches === true,
     resolveOrigin: (call) => connections.resolveOrigin(call.getPeer(), (name) => call.metadata.get(name).map(String)),
     handle: options.handle,
     onRefused: options.onRefused,
@@ -95,8 +90,9 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
   const descriptors = loadDescriptors();
   const protos = loadProtos();
   for (const name of Object.keys(rpcTable)) {
-    const handlers = listMethods(descriptors, name).map((method) => [method.name, createHandler(listener, method)]);
-    server.addService(withStrictDecoding(getServiceDefinition(protos, name)), Object.fromEntries(handlers));
+    const service = withStrictDecoding(getServiceDefinition(protos, name));
+    const handlers = listMethods(descriptors, name).map((rpc) => [rpc.name, createHandler(listener, rpc, service)]);
+    server.addService(service, Object.fromEntries(handlers));
   }
   addReflectionService(server, { ...listener, threadCount: options.threadCount });
   const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin, options);
@@ -143,34 +139,20 @@ export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
 /** Has no `ErrorInfo`, because the call may still take effect. */
 const shutdownStatus = { code: status.UNAVAILABLE, details: 'the node shut down before the call completed' };
 
-interface ListenerContext {
+interface ListenerContext extends GrpcBatchListener {
   /** Ends the event streams, which would otherwise delay a shutdown. */
   readonly closing: AbortSignal;
   /** The callbacks of the unary calls in progress. */
   readonly unansweredCalls: Set<sendUnaryData<GrpcMessage>>;
-  readonly handle: RequestHandler;
-  readonly onRefused: RejectedRequestHandler;
-  readonly resolveOrigin: GrpcClientOriginResolver;
-  readonly newRequestId: () => string;
-  readonly nowMs: () => number;
-  readonly onFault: (error: unknown, requestId: string) => void;
-}
-
-type SuccessResponse = Parameters<typeof toGenericCallResponse>[0];
-interface Method {
-  readonly nameInvalidField: (reply: ErrorReply, message: GrpcMessage) => ErrorReply;
-  /** Whether the response message has a field for a wrapping token. Without one, a wrapped response would be lost. */
-  readonly canWrap: boolean;
-  readonly target: (message: GrpcMessage) => RouteRequest;
-  readonly response: (result: SuccessResponse, requestId: string) => GrpcMessage;
+  readonly methods: Map<string, BatchableMethod>;
 }
 
 type Handler = UntypedServiceImplementation[string];
 
-function createHandler(listener: ListenerContext, rpc: DescMethod): Handler {
+function createHandler(listener: ListenerContext, rpc: DescMethod, service: ServiceDefinition): Handler {
   if (rpc.methodKind !== 'unary') return createStreamingHandler(listener, rpc);
   const { input, output } = rpc;
-  const method: Method = {
+  const method: UnaryMethod = {
     nameInvalidField: createErrorFieldNameMapper(input),
     canWrap: output.fields.some(({ name }) => name.startsWith('wrap_info')),
     ...(rpc.name === 'Call'
@@ -180,6 +162,8 @@ function createHandler(listener: ListenerContext, rpc: DescMethod): Handler {
           response: createTypedResponseMapper(getRoute(rpc).dataField, output),
         }),
   };
+  const codec = service[rpc.name];
+  if (codec !== undefined) listener.methods.set(codec.path, { ...method, codec });
   return withErrorHandler(
     (call: ServerUnaryCall<GrpcMessage, GrpcMessage>, callback: sendUnaryData<GrpcMessage>) =>
       serve(listener, method, call, callback),
@@ -214,6 +198,11 @@ function createStreamingHandler(listener: ListenerContext, rpc: DescMethod): Han
         onFault,
       );
     }
+    case 'lockstep.sys.v1.SysService.Batch':
+      return withErrorHandler(
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveGrpcBatch(listener, call),
+        onFault,
+      );
     case 'lockstep.sys.v1.SysService.SaveSnapshot':
       return withErrorHandler(
         (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveSnapshotDownload(listener, call, path),
@@ -238,13 +227,11 @@ function createStreamingHandler(listener: ListenerContext, rpc: DescMethod): Han
 /** Serves a unary call. Rejects only if no response can be sent. */
 async function serve(
   listener: ListenerContext,
-  method: Method,
+  method: UnaryMethod,
   call: ServerUnaryCall<GrpcMessage, GrpcMessage>,
   callback: sendUnaryData<GrpcMessage>,
 ): Promise<void> {
-  const requestId = listener.newRequestId();
   const abortController = new AbortController();
-  let target: RouteRequest | undefined;
   let hasResponded = false;
   // grpc-js also emits `cancelled` when the deadline passes, and when a call completes normally and its stream closes.
   call.once('cancelled', () => {
@@ -252,44 +239,12 @@ async function serve(
   });
   listener.unansweredCalls.add(callback);
   try {
-    const context = parseGrpcCallMetadata(call, listener);
-    if (call.request instanceof UndecodableMessage) throw call.request.error;
-    if (!method.canWrap && context.wrapTtl !== undefined)
-      throw new LockstepError('invalid-input', 'this RPC does not support x-vault-wrap-ttl; use SysService.Call');
-    target = method.target(call.request);
-    const reply = await listener.handle({ ...context, ...target, requestId, signal: abortController.signal });
-    hasResponded = true;
-    if (reply.kind === 'error') sendError(method.nameInvalidField(reply, call.request));
-    else if (reply.kind === 'stream') {
-      await reply.close();
-      sendError({
-        kind: 'error',
-        code: 'unsupported-operation',
-        messages: ['the response is too large for one message: use SaveSnapshot to stream it'],
-      });
-    } else if (reply.kind === 'events') {
-      // Unreachable: the handler rejects a subscription unless `takesEvents` is set.
-      throw new Error('the handler returned an event stream for a unary call');
-    } else if (reply.kind === 'reply' && isEmptyReadResult(target.operation, reply.reply))
-      sendError({ kind: 'error', code: 'not-found', messages: [] });
-    else callback(null, method.response(reply, requestId));
-  } catch (error) {
-    const rejection = toErrorReply(error);
-    if (rejection.code === 'internal') listener.onFault(error, requestId);
-    sendError(
-      await listener.onRefused({
-        ...describeRejectedCall(call, target, listener.resolveOrigin),
-        requestId,
-        refusal: rejection,
-      }),
+    const { error, message } = await answerUnaryCall(listener, method, { call, request: call.request }, (request) =>
+      listener.handle({ ...request, signal: abortController.signal }),
     );
+    hasResponded = true;
+    callback(error, message);
   } finally {
     listener.unansweredCalls.delete(callback);
-  }
-
-  function sendError(reply: ErrorReply): void {
-    // Add a message to Vault's empty 404. Otherwise a gRPC caller would see only the status code.
-    const isBare = reply.code === 'not-found' && reply.messages.join('') === '' && target !== undefined;
-    callback(toGrpcError(isBare ? { ...reply, messages: [`no value found at ${target?.path}`] } : reply, requestId));
   }
 }

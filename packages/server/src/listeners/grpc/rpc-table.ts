@@ -47,7 +47,7 @@ const aws = createMountedRoutes('auth/{mount=aws}', 'aws');
 const spiffeAuth = createMountedRoutes('auth/{mount=spiffe}', 'spiffe');
 const ldap = createMountedRoutes('auth/{mount=ldap}', 'ldap');
 
-/** The route of every typed RPC. `SysService.Call`, the snapshot streams and the health service have none. */
+/** The route of every typed RPC. `SysService.Call`, `Batch`, the snapshot streams and the health service have none. */
 export const rpcTable: { readonly [service: string]: { readonly [method: string]: RpcRoute } } = {
   'lockstep.sys.v1.SysService': {
     Health: { operation: 'read', path: 'sys/health' },

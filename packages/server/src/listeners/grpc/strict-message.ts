@@ -1,6 +1,8 @@
 import type { ServiceDefinition } from '@grpc/proto-loader';
 import { LockstepError } from '@lockstep/contract/errors';
 import { message } from '@lockstep/contract/wire';
+import { createBatchTooLargeError } from '../batch.ts';
+import { batchBytesMax } from '../limits.ts';
 import type { GrpcMessage } from './grpc-request.ts';
 
 /** A message without known fields. Decoding skips every field, which verifies that none is truncated. */
@@ -23,7 +25,7 @@ export function withStrictDecoding(service: ServiceDefinition): ServiceDefinitio
   return Object.fromEntries(
     Object.entries(service).map(([name, method]) => [
       name,
-      { ...method, requestDeserialize: createStrictDecoder(method.requestDeserialize) },
+      { ...method, requestDeserialize: createStrictDecoder(method.requestDeserialize, name === 'Batch') },
     ]),
   );
 }
@@ -32,9 +34,13 @@ export function withStrictDecoding(service: ServiceDefinition): ServiceDefinitio
  * Wraps a decoder to reject invalid UTF-8 and unsafe integers. protobufjs would substitute U+FFFD, making distinct
  * names collide, and would round the integers.
  */
-function createStrictDecoder(decode: (bytes: Buffer) => object): (bytes: Buffer) => GrpcMessage | UndecodableMessage {
+function createStrictDecoder(
+  decode: (bytes: Buffer) => object,
+  isBatch: boolean,
+): (bytes: Buffer) => GrpcMessage | UndecodableMessage {
   return (bytes) => {
     try {
+      if (isBatch && bytes.length > batchBytesMax) throw createBatchTooLargeError();
       // Check for truncation first, because protobufjs accepts a string that is shorter than its declared length.
       anyMessage.decode(bytes);
       const decoded: GrpcMessage = { ...decode(bytes) };

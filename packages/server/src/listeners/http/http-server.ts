@@ -28,7 +28,7 @@ import {
 } from '../limits.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { rejectAllTokens, ConnectionTracker, type MemoryReservation } from '../connection-tracker.ts';
-import { rejectDisabledBatch } from '../batch.ts';
+import { createBatchTooLargeError, rejectDisabledBatch } from '../batch.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import { bindServer } from '../port-sharing.ts';
@@ -232,9 +232,11 @@ async function readBatch(
   origin: RequestOrigin,
   held: MemoryReservation,
 ): Promise<HttpBatch> {
-  const createError = (): LockstepError =>
-    new LockstepError('too-large', `a batch is larger than ${batchBytesMax} bytes`);
-  const body = await readBody(request, response, { held, bytesMax: batchBytesMax, createError });
+  const body = await readBody(request, response, {
+    held,
+    bytesMax: batchBytesMax,
+    createError: createBatchTooLargeError,
+  });
   return parseHttpBatch(request, origin, body);
 }
 
