@@ -86,6 +86,17 @@ test.each([200, 502])('does not repeat the writes of a batch that got status %d 
   expect(seen.received).toHaveLength(1);
 });
 
+test.each([
+  [409, 'outcome-unknown', 'unknown'],
+  [429, 'rate-limited', 'refused'],
+])('applies status %d of a batch to each of its calls', async (status, code, kind) => {
+  const { seen, write } = await start((_items, response) =>
+    response.writeHead(status, { 'x-lockstep-error': code }).end(),
+  );
+  expect(kinds(await write('a', 'b'))).toEqual([kind, kind]);
+  expect(seen.received).toHaveLength(1);
+});
+
 test.each([307, 403, 404, 405])('sends single requests after a batch got status %d', async (status) => {
   const { seen, write } = await start((_items, response) => response.writeHead(status).end());
   expect(kinds([...(await write('a', 'b')), ...(await write('c', 'd'))])).toEqual(Array(4).fill('applied'));

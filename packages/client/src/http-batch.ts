@@ -66,8 +66,8 @@ async function sendBatch(send: Send, batch: Batch): Promise<HttpRequestResult | 
         ? readResults(response, batch, end)
         : readResponseBody(response, end),
   });
-  // A 5xx status may come from a proxy that has passed the batch on. It applies to each request, as does a rate limit.
-  if (result.kind !== 'response' || result.status >= 500 || result.status === 429) return result;
+  // A proxy that has passed the batch on may return 408, 409 or 5xx. These apply to each request, as does a rate limit.
+  if (result.kind !== 'response' || result.status >= 500 || [408, 409, 429].includes(result.status)) return result;
   return result.status >= 300 ? 'unsupported' : { kind: 'lost', message: 'the response to a batch has no results' };
 }
 
