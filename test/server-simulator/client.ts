@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { toHttpReply } from '@lockstep/server/listeners/http/http-reply';
+import { type HttpReply, toHttpReply } from '@lockstep/server/listeners/http/http-reply';
 import type { ApiRequest, RequestHandler, UnaryResponse } from '@lockstep/server/request/api-request';
+import { addToBatch, toBatchItem } from './batches.ts';
 import { type Machine, rootToken } from './cluster.ts';
 import { loop } from './platform/virtual-time.ts';
 
@@ -47,22 +48,30 @@ export interface Response<Data = unknown> extends Interval {
 /** Sends one request to a node, without retries. If the node crashes meanwhile, the outcome is unknown. */
 export async function sendRequest<Data>(request: Request): Promise<Response<Data>> {
   const [sentMs, requestId] = [performance.now(), randomUUID()];
-  const response = await callProcess(request, requestId);
-  const { status, body = '{}', contentType, headers } = toHttpReply(request.operation, request.path, response);
+  const { status, body = '{}', contentType, headers } = await callProcess(request, requestId);
   const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
   loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
-  const code = response.kind === 'error' ? response.code : undefined;
+  const code = errorCodes.find((known) => known === getHeader({ headers }, 'x-lockstep-error'));
   const isRefused = code !== undefined && errorTable[code].refused;
   const fields = contentType === 'application/json' ? JSON.parse(bytes.toString()) : {};
   return { ...fields, requestId, ok: status < 300, status, code, isRefused, headers, body: bytes, sentMs, receivedMs };
 }
 
-async function callProcess(
-  { machine, token = rootToken, data, ...rest }: Request,
-  requestId: string,
-): Promise<UnaryResponse> {
+/** Returns the value of a header, or an empty string. */
+export function getHeader({ headers }: Pick<Response, 'headers'>, name: string): string {
+  return headers.find((_, at) => at % 2 === 1 && headers[at - 1]?.toLowerCase() === name.toLowerCase()) ?? '';
+}
+
+const errorCodes = Object.keys(errorTable).filter((code): code is ErrorCode => code in errorTable);
+/** The share of requests that are sent in batches, of those that can be. */
+const batchedShare = 0.5;
+
+async function callProcess(sent: Request, requestId: string): Promise<HttpReply> {
+  const { machine, token = rootToken, data, ...rest } = sent;
+  const toReply = (response: UnaryResponse): HttpReply => toHttpReply(sent.operation, sent.path, response);
   const process = machine?.process;
-  if (process?.handle === undefined) return { kind: 'error', code: 'unavailable', messages: ['connection refused'] };
+  if (process?.handle === undefined)
+    return toReply({ kind: 'error', code: 'unavailable', messages: ['connection refused'] });
   const request: ApiRequest = {
     data: JSON.parse(JSON.stringify(data)),
     token: token === '' ? undefined : Secret.fromText(token),
@@ -77,10 +86,16 @@ async function callProcess(
     ...rest,
   };
   const { handle, enter, onDeath } = process;
-  const { promise, resolve, reject } = Promise.withResolvers<UnaryResponse>();
-  const reset = (): void => resolve({ kind: 'error', code: 'outcome-unknown', messages: ['connection reset'] });
+  const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
+  const reset = (): void =>
+    resolve(toReply({ kind: 'error', code: 'outcome-unknown', messages: ['connection reset'] }));
   onDeath.add(reset);
-  enter(() => readResponse(handle, request)).then(resolve, reject);
+  const item = loop.random.chance(batchedShare) ? toBatchItem(sent) : undefined;
+  if (item === undefined)
+    enter(() => readResponse(handle, request))
+      .then(toReply)
+      .then(resolve, reject);
+  else addToBatch(process, { item, requestId, resolve }).catch(reject);
   return await promise.finally(() => onDeath.delete(reset));
 }
 

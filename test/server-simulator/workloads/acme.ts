@@ -3,14 +3,13 @@ import { hash } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import type { SeededRandom } from '../../simulator/random.ts';
-import type { Response } from '../client.ts';
+import { getHeader, type Response } from '../client.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import { isDurable } from '../script.ts';
 import type { Workload } from '../workload.ts';
 import { anonymous, dayMs, requireOk, type World } from '../world.ts';
 
 const origin = 'https://127.0.0.1/v1/';
-const getHeader = ({ headers }: Response, name: string): string => headers[headers.indexOf(name) + 1] ?? '';
 const encodeDer = (pem: string): string => Buffer.from(pem.split('-----')[2] ?? '', 'base64').toString('base64url');
 
 export const workload: Workload = {

@@ -1,0 +1,78 @@
+// Sends requests through the HTTP listener's batch code, without a socket.
+import { IncomingMessage } from 'node:http';
+import { Socket } from 'node:net';
+import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
+import { parseHttpBatch, serveHttpBatch } from '@lockstep/server/listeners/http/http-batch';
+import type { HttpReply } from '@lockstep/server/listeners/http/http-reply';
+import type { Request } from './client.ts';
+import { type NodeProcess, rootToken } from './cluster.ts';
+import { sleep } from './platform/virtual-time.ts';
+
+export interface BatchedCall {
+  readonly item: object;
+  readonly requestId: string;
+  readonly resolve: (reply: HttpReply) => void;
+}
+
+/** Time for which a batch collects requests, as an agent's does. */
+const collectMs = 5;
+/** With `itemBytesMax`, this keeps a batch within the listener's limit. */
+const callsMax = 16;
+const itemBytesMax = 4_000;
+const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
+
+/** Returns the request as an item of a batch, or undefined if an item cannot express it. */
+export function toBatchItem(request: Request): object | undefined {
+  const { operation, path, data, machine: _, token = rootToken, namespace, idempotencyKey, wrapTtl, ...rest } = request;
+  const takesBody = operation === 'write' || operation === 'patch';
+  if (Object.keys(rest).length > 0 || path.startsWith('sys/storage/')) return undefined;
+  if (!takesBody && Object.values(data).some((value) => typeof value === 'object')) return undefined;
+  const item = {
+    method: methods[operation],
+    path: buildRequestTarget(path, takesBody ? {} : { ...data, ...buildListQuery(operation) }),
+    headers: {
+      'content-type': 'application/merge-patch+json',
+      'x-vault-token': token,
+      'x-vault-namespace': namespace,
+      'x-vault-wrap-ttl': wrapTtl,
+      'idempotency-key': idempotencyKey,
+    },
+    body: takesBody ? JSON.stringify(data) : undefined,
+  };
+  return JSON.stringify(item).length > itemBytesMax ? undefined : item;
+}
+
+/** Adds a call to the next batch for a process. The caller handles the death of the process. */
+export async function addToBatch(process: NodeProcess, call: BatchedCall): Promise<void> {
+  const { unsentCalls } = process;
+  if (unsentCalls.push(call) === 1) await sleep(collectMs);
+  else if (unsentCalls.length < callsMax) return;
+  const calls = unsentCalls.splice(0);
+  if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(process, calls));
+}
+
+async function sendBatch({ hooks }: NodeProcess, calls: readonly BatchedCall[]): Promise<void> {
+  if (hooks === undefined) throw new Error('the node does not listen');
+  const envelope = new IncomingMessage(new Socket());
+  envelope.headers = { 'content-type': 'application/json' };
+  const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item) }));
+  const requestIds = calls.map(({ requestId }) => requestId);
+  const listener = { ...hooks, stateIndex: undefined, newRequestId: () => requestIds.shift() ?? '' };
+  await serveHttpBatch(listener, parseHttpBatch(envelope, { address: '127.0.0.1' }, body), {
+    signal: new AbortController().signal,
+    reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),
+    authenticate: () => undefined,
+    write: (lines, _isLast, onSent) => {
+      for (const line of lines) {
+        const { index, status, headers, body: text, body_base64: encoded } = JSON.parse(line);
+        calls[index]?.resolve({
+          status,
+          contentType: headers['content-type'],
+          headers: Object.entries<string>(headers).flat(),
+          body: encoded === undefined ? text : Buffer.from(encoded, 'base64'),
+        });
+      }
+      onSent();
+    },
+  });
+}
