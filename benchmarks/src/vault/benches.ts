@@ -32,10 +32,11 @@ const usage = `  ${scenarios.join(' | ')}
               pod-start is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
               a second in total (HTTP only)
     --seconds 20      how long to measure, after warming up
-    --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
+    --connections 64  concurrent clients, one connection each (with grpc or client, they share one client per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
                       Without it the loop is closed: each client sends its next request when the last one has ended
-    --transport http  http or grpc
+    --transport http  http, grpc, or client: the TypeScript client over HTTP. The last two combine calls into batches.
+                      In a comparison with client, OpenBao gets plain HTTP requests
     --nodes 3         number of nodes
     --kill-leader     kill the leader halfway through and report client recovery times
     --disk-delay MS   delay added to each fsync: 1 simulates a fast network disk, 10 a slow one
@@ -79,7 +80,7 @@ function parseLoadShape(
   const { connections, perSecond } = getDefaultLoad(scenario);
   return {
     connections: args.count('connections', connections, connectionsMax),
-    transport: args.oneOf('transport', ['http', 'grpc']),
+    transport: args.oneOf('transport', ['http', 'grpc', 'client']),
     perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : perSecond,
   };
 }
@@ -94,7 +95,7 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args, scenario) };
   requireSupportedTransport(options.transport, [scenario]);
   if (args.has('address')) {
-    if (options.transport === 'grpc') throw new UsageError('--address supports only HTTP');
+    if (options.transport !== 'http') throw new UsageError('--address supports only HTTP');
     return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), options, report));
   }
   const nodes = args.count('nodes', 3, nodesMax);
@@ -117,7 +118,7 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
 
 function requireSupportedTransport(transport: ScenarioOptions['transport'], wanted: readonly Scenario[]): void {
   const httpOnly = wanted.find((scenario) => httpOnlyScenarios.includes(scenario));
-  if (transport === 'grpc' && httpOnly !== undefined) throw new UsageError(`${httpOnly} supports only HTTP`);
+  if (transport !== 'http' && httpOnly !== undefined) throw new UsageError(`${httpOnly} supports only HTTP`);
 }
 
 function parseTarget(args: BenchmarkArgs): BenchmarkTarget {

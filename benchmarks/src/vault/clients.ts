@@ -1,16 +1,18 @@
 import { openClient } from '@lockstep/client/grpc-client';
+import { openHttpClient } from '@lockstep/client/http-client';
 import { type LoadOutcome, type LoadResult, runLoad } from '../load.ts';
 import type { Transport } from '@lockstep/test/support/pki-cluster';
-import { GrpcSender } from './grpc-sender.ts';
+import { ClientSender } from './client-sender.ts';
 import type { RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import type { RequestFactory } from './scenarios.ts';
 import { HttpSender, FailureCounts, type RequestSender } from './sender.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 export interface LoadClientOptions {
-  /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
+  /** Number of concurrent clients. HTTP clients have one connection each, and the others share one TypeScript client per node. */
   readonly connections: number;
-  readonly transport: Transport;
+  /** `client` is the TypeScript client over HTTP. Like the gRPC client, it combines concurrent calls into batches. */
+  readonly transport: Transport | 'client';
   /** Fixed request rate. If undefined, each client sends its next request when the previous one completes. */
   readonly perSecond?: number | undefined;
 }
@@ -33,7 +35,7 @@ export class LoadClientPool {
   ) {
     this.#requests = requests;
     this.#perSecond = perSecond;
-    const shared = transport === 'grpc' ? createGrpcSenders(target, this.refusals) : [];
+    const shared = transport === 'http' ? [] : createClientSenders(target, transport, this.refusals);
     this.#senders = Array.from(
       { length: connections },
       (_, at) => shared[at % shared.length] ?? new HttpSender(target, at, this.refusals),
@@ -60,16 +62,18 @@ export class LoadClientPool {
   }
 }
 
-function createGrpcSenders(
+/** Returns no senders for another server than Lockstep. It has no batches, and the plain HTTP sender costs its side less. */
+function createClientSenders(
   target: BenchmarkTarget | RunningBenchmarkCluster,
+  transport: 'grpc' | 'client',
   refusals: FailureCounts,
 ): readonly RequestSender[] {
-  const cluster = 'cluster' in target ? target.cluster : undefined;
-  if (cluster === undefined) throw new Error(`${target.name} has no gRPC listener`);
-  const addresses = cluster.nodes.map((node) => node.grpc);
+  if (!('cluster' in target)) return [];
+  const { nodes, caFile } = target.cluster;
+  const addresses = nodes.map((node) => (transport === 'grpc' ? node.grpc : node.http));
+  const open = transport === 'grpc' ? openClient : openHttpClient;
   return addresses.map((_, first) => {
     const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];
-    const client = openClient({ addresses: inTurn, caFile: cluster.caFile, idempotencyKeys: 'none' });
-    return new GrpcSender(client, refusals);
+    return new ClientSender(open({ addresses: inTurn, caFile, idempotencyKeys: 'none' }), refusals);
   });
 }

@@ -29,7 +29,7 @@ export const scenarios = [
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
-/** Scenarios that the gRPC client cannot send: they open a connection for each operation, or mint SVIDs. */
+/** Scenarios that the TypeScript clients cannot send: they open a connection for each operation, or mint SVIDs. */
 export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'pod-start', 'spiffe-mint', 'spiffe-mint-csr'];
 
 const svidsPerBatch = 10;

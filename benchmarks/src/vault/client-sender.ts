@@ -5,8 +5,8 @@ import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 const operations = { GET: 'read', LIST: 'list', POST: 'write', DELETE: 'delete' } as const;
 
-/** Sends requests through a Lockstep gRPC client. Workers can share it, because HTTP/2 multiplexes their requests. */
-export class GrpcSender implements RequestSender {
+/** Sends requests through a TypeScript client. Workers share it, so that it combines their requests. */
+export class ClientSender implements RequestSender {
   readonly #client: Client;
   readonly #refusals: FailureCounts;
 
