@@ -55,6 +55,11 @@ export const tidyExceptions: readonly TidyException[] = [
     path: 'test/integration/access/grants.test.ts',
     because: 'records the calls that a real node creates, and replaces nothing',
   },
+  {
+    rule: 'mocks',
+    path: 'test/integration/listeners/batch.test.ts',
+    because: 'counts the quorum rounds and file writes of a real node, and replaces nothing',
+  },
 
   {
     rule: 'file-name',

@@ -4,11 +4,14 @@ import { Socket } from 'node:net';
 import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
 import { parseHttpBatch, serveHttpBatch } from '@lockstep/server/listeners/http/http-batch';
 import type { HttpReply } from '@lockstep/server/listeners/http/http-reply';
-import type { Request } from './client.ts';
-import { type NodeProcess, rootToken } from './cluster.ts';
-import { sleep } from './platform/virtual-time.ts';
+import type { ApiListenerHooks } from '@lockstep/server/node/api-listeners';
+import type { ApiRequest } from '@lockstep/server/request/api-request';
+import { sleep, type VirtualProcess } from './platform/virtual-time.ts';
 
-export interface BatchedCall {
+/** Adds a call to the next batch for a node. The caller handles the death of the node's process. */
+export type BatchCollector = (call: BatchedCall) => Promise<void>;
+
+interface BatchedCall {
   readonly item: object;
   readonly requestId: string;
   readonly resolve: (reply: HttpReply) => void;
@@ -22,8 +25,13 @@ const itemBytesMax = 4_000;
 const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
 
 /** Returns the request as an item of a batch, or undefined if an item cannot express it. */
-export function toBatchItem(request: Request): object | undefined {
-  const { operation, path, data, machine: _, token = rootToken, namespace, idempotencyKey, wrapTtl, ...rest } = request;
+export function toBatchItem(
+  request: Pick<ApiRequest, 'operation' | 'path'> &
+    Partial<Pick<ApiRequest, 'namespace' | 'idempotencyKey' | 'wrapTtl'>>,
+  data: object,
+  token: string,
+): object | undefined {
+  const { operation, path, namespace, idempotencyKey, wrapTtl, ...rest } = request;
   const takesBody = operation === 'write' || operation === 'patch';
   if (Object.keys(rest).length > 0 || path.startsWith('sys/storage/')) return undefined;
   if (!takesBody && Object.values(data).some((value) => typeof value === 'object')) return undefined;
@@ -42,17 +50,20 @@ export function toBatchItem(request: Request): object | undefined {
   return JSON.stringify(item).length > itemBytesMax ? undefined : item;
 }
 
-/** Adds a call to the next batch for a process. The caller handles the death of the process. */
-export async function addToBatch(process: NodeProcess, call: BatchedCall): Promise<void> {
-  const { unsentCalls } = process;
-  if (unsentCalls.push(call) === 1) await sleep(collectMs);
-  else if (unsentCalls.length < callsMax) return;
-  const calls = unsentCalls.splice(0);
-  if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(process, calls));
+export function createBatchCollector(
+  hooks: ApiListenerHooks,
+  process: VirtualProcess & { readonly enter: <T>(run: () => T) => T },
+): BatchCollector {
+  const unsent: BatchedCall[] = [];
+  return async (call) => {
+    if (unsent.push(call) === 1) await sleep(collectMs);
+    else if (unsent.length < callsMax) return;
+    const calls = unsent.splice(0);
+    if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(hooks, calls));
+  };
 }
 
-async function sendBatch({ hooks }: NodeProcess, calls: readonly BatchedCall[]): Promise<void> {
-  if (hooks === undefined) throw new Error('the node does not listen');
+async function sendBatch(hooks: ApiListenerHooks, calls: readonly BatchedCall[]): Promise<void> {
   const envelope = new IncomingMessage(new Socket());
   envelope.headers = { 'content-type': 'application/json' };
   const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item) }));

@@ -3,7 +3,7 @@ import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { type HttpReply, toHttpReply } from '@lockstep/server/listeners/http/http-reply';
 import type { ApiRequest, RequestHandler, UnaryResponse } from '@lockstep/server/request/api-request';
-import { addToBatch, toBatchItem } from './batches.ts';
+import { toBatchItem } from './batches.ts';
 import { type Machine, rootToken } from './cluster.ts';
 import { loop } from './platform/virtual-time.ts';
 
@@ -85,17 +85,17 @@ async function callProcess(sent: Request, requestId: string): Promise<HttpReply>
     deadlineMs: undefined,
     ...rest,
   };
-  const { handle, enter, onDeath } = process;
+  const { handle, addToBatch, enter, onDeath } = process;
   const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
   const reset = (): void =>
     resolve(toReply({ kind: 'error', code: 'outcome-unknown', messages: ['connection reset'] }));
   onDeath.add(reset);
-  const item = loop.random.chance(batchedShare) ? toBatchItem(sent) : undefined;
-  if (item === undefined)
+  const item = loop.random.chance(batchedShare) ? toBatchItem(rest, data, token) : undefined;
+  if (item === undefined || addToBatch === undefined)
     enter(() => readResponse(handle, request))
       .then(toReply)
       .then(resolve, reject);
-  else addToBatch(process, { item, requestId, resolve }).catch(reject);
+  else addToBatch({ item, requestId, resolve }).catch(reject);
   return await promise.finally(() => onDeath.delete(reset));
 }
 

@@ -11,7 +11,6 @@ import { dropReplacedIdentity } from '@lockstep/server/node/bootstrap/rejoin-clu
 import { resolveNodeConfig } from '@lockstep/server/node/bootstrap/resolve-node-config';
 import type { NodeConfig, StartConfig } from '@lockstep/server/node/config/config';
 import { readConfig, readStartConfig } from '@lockstep/server/node/config/read-config';
-import type { ApiListenerHooks } from '@lockstep/server/node/api-listeners';
 import type { NodeContext } from '@lockstep/server/node/node-context';
 import { type NodeSystem, openNode } from '@lockstep/server/node/open-node';
 import { finishPromotion } from '@lockstep/server/node/recovery/finish-promotion';
@@ -19,7 +18,7 @@ import type { RunningNode } from '@lockstep/server/node/running-node';
 import type { RequestHandler } from '@lockstep/server/request/api-request';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import type { BatchedCall } from './batches.ts';
+import { type BatchCollector, createBatchCollector } from './batches.ts';
 import { PeerNetwork } from './network.ts';
 import { losePower } from './platform/memory-level.ts';
 import { currentProcess, runAsClient, sleep, type VirtualProcess } from './platform/virtual-time.ts';
@@ -61,17 +60,14 @@ export interface Machine {
   process: NodeProcess | undefined;
 }
 
-export interface NodeProcess extends VirtualProcess {
+interface NodeProcess extends VirtualProcess {
   readonly machine: Machine;
   /** Runs a function as a part of this process. */
   readonly enter: <T>(run: () => T) => T;
   /** Has a callback for each request in flight. */
   readonly onDeath: Set<() => void>;
   readonly exit: PromiseWithResolvers<undefined>;
-  readonly unsentCalls: BatchedCall[];
-  /** Set once the node listens. */
-  hooks?: Pick<ApiListenerHooks, 'handle' | 'onRefused' | 'onFault'>;
-  /** Undefined while the node accepts no requests. */
+  addToBatch?: BatchCollector;
   handle?: RequestHandler | undefined;
   /** Undefined while the node starts or stops. */
   node?: RunningNode | undefined;
@@ -163,7 +159,6 @@ export class SimulatedCluster {
     const process: NodeProcess = {
       machine,
       isDead: false,
-      unsentCalls: [],
       onDeath: new Set(),
       exit,
       enter: (run) => enter(run),
@@ -250,7 +245,7 @@ export class SimulatedCluster {
       suspendedMs: () => this.suspendedMs,
       freeBytes: async () => machine.freeBytes,
       listen: async (_settings, hooks) => {
-        process.hooks = hooks;
+        process.addToBatch = createBatchCollector(hooks, process);
         process.handle = hooks.handle;
         return { http: listener, grpc: listener, close };
       },

@@ -4,6 +4,7 @@ import { Raft } from '@lockstep/core/raft/raft';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 let node: TestNode;
 beforeAll(async () => {
@@ -24,8 +25,8 @@ describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
   });
 
   test('gives each item its own token, wrapping, idempotency key and audit lines', async () => {
-    const created = await client.request('write', 'auth/token/create', { policies: ['default'] });
-    const token = String(requireApplied(created).auth?.['client_token']);
+    const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+    const token: string = JSON.parse(created.text).auth.client_token;
     const path = `secret/data/${protocol}`;
     const write = () => client.request('write', path, { data: { a: 'b' } }, { idempotencyKey: protocol });
     const start = node.audited.length;
@@ -49,9 +50,6 @@ describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
       .split('\n')
       .map((line) => JSON.parse(line));
     expect(new Set(lines.filter(({ type }) => type === 'response').map(({ request }) => request.id)).size).toBe(5);
-    require('fs').appendFileSync(
-      JSON.stringify([outcomes[1], await client.request('read', 'secret/data/app', {}, { token })]),
-    );
     const [repeated] = await Promise.all([write(), client.request('read', path)]);
     expect(repeated).toMatchObject({ data: { version: 1 } });
   });
@@ -61,19 +59,17 @@ describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
     const rounds = vi.spyOn(Raft.prototype, 'readIndex');
     const fileWrites = vi.spyOn(Object.getPrototypeOf(file), 'write');
     onTestFinished(() => void vi.restoreAllMocks());
-    const firstIndex = node.server.context.pendingWrites.appliedIndex;
-    const outcomes = await Promise.all(
-      Array.from({ length: 50 }, (_, at) => client.request('write', `secret/data/${protocol}-${at}`, { data: { at } })),
-    );
-    outcomes.forEach((outcome) => requireApplied(outcome));
-    const counts = {
-      rounds: rounds.mock.calls.length,
-      entries: node.server.context.pendingWrites.appliedIndex - firstIndex,
-      flushes: fileWrites.mock.calls.filter(([bytes]) => String(bytes).includes(`${protocol}-`)).length,
-    };
-    // The scheduler divides the handlers of a slow machine between turns, and background jobs add their own work.
-    expect(counts.rounds).toBeLessThanOrEqual(3);
-    expect(counts.entries).toBeLessThanOrEqual(25);
-    expect(counts.flushes).toBeLessThanOrEqual(25);
+    const { pendingWrites } = node.server.context;
+    // Background jobs add to the counts, and a busy machine divides the handlers between turns. So one batch must show it.
+    await waitUntil(async () => {
+      vi.clearAllMocks();
+      const firstIndex = pendingWrites.appliedIndex;
+      const write = (at: number) => client.request('write', `secret/data/${protocol}-${at}`, { data: { at } });
+      for (const outcome of await Promise.all(Array.from({ length: 50 }, (_, at) => write(at))))
+        requireApplied(outcome);
+      const flushes = fileWrites.mock.calls.filter(([bytes]) => String(bytes).includes(`${protocol}-`)).length;
+      expect(flushes).toBeGreaterThan(0);
+      return rounds.mock.calls.length === 1 && pendingWrites.appliedIndex - firstIndex <= 10 && flushes <= 10;
+    }, '50 writes with one quorum round, and at most ten log entries and audit flushes');
   });
 });
