@@ -18,6 +18,7 @@ import type { RunningNode } from '@lockstep/server/node/running-node';
 import type { RequestHandler } from '@lockstep/server/request/api-request';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
+import { type BatchCollector, createBatchCollector } from './batches.ts';
 import { PeerNetwork } from './network.ts';
 import { losePower } from './platform/memory-level.ts';
 import { currentProcess, runAsClient, sleep, type VirtualProcess } from './platform/virtual-time.ts';
@@ -66,6 +67,7 @@ interface NodeProcess extends VirtualProcess {
   /** Has a callback for each request in flight. */
   readonly onDeath: Set<() => void>;
   readonly exit: PromiseWithResolvers<undefined>;
+  addToBatch?: BatchCollector;
   handle?: RequestHandler | undefined;
   /** Undefined while the node starts or stops. */
   node?: RunningNode | undefined;
@@ -154,7 +156,13 @@ export class SimulatedCluster {
   async start(machine: Machine): Promise<void> {
     if (machine.process !== undefined || machine.isOff || machine.needsInvitation) return;
     const exit = Promise.withResolvers<undefined>();
-    const process: NodeProcess = { machine, isDead: false, onDeath: new Set(), exit, enter: (run) => enter(run) };
+    const process: NodeProcess = {
+      machine,
+      isDead: false,
+      onDeath: new Set(),
+      exit,
+      enter: (run) => enter(run),
+    };
     const enter = runAsClient(() => currentProcess.run(process, () => AsyncLocalStorage.snapshot()));
     machine.process = process;
     process.node = await Promise.race([enter(() => this.#runServer(machine, process)), exit.promise]);
@@ -236,8 +244,9 @@ export class SimulatedCluster {
       wallMs: () => this.wallMs + machine.clockErrorMs,
       suspendedMs: () => this.suspendedMs,
       freeBytes: async () => machine.freeBytes,
-      listen: async (_settings, { handle }) => {
-        process.handle = handle;
+      listen: async (_settings, hooks) => {
+        process.addToBatch = createBatchCollector(hooks, process);
+        process.handle = hooks.handle;
         return { http: listener, grpc: listener, close };
       },
       postToMember: async ({ address, path }, data) => {
