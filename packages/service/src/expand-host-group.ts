@@ -10,6 +10,7 @@ import {
   formatReportRule,
   formatRule,
   getPkiReportPath,
+  spiffeBundleEventRules,
   spiffeReportPath,
   subscribeRule,
 } from './policy-rules.ts';
@@ -90,7 +91,7 @@ export function deriveHostGroupPolicy(group: string, services: readonly HostedSe
     formatRule('sys/hosts/self', ['read', 'update']),
     subscribeRule,
     formatReportRule(spiffeReportPath),
-    services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`),
+    services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`) + spiffeBundleEventRules,
     ...sorted.map((service) => formatEventRules({ apiPath: getServicePath(service.name), isListable: false })),
     ...[...optional].filter((rules) => (bytes += rules.length) <= optionalHostRulesBytesMax),
   ].join('');

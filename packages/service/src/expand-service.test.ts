@@ -165,6 +165,15 @@ describe('a service', () => {
   });
 });
 
+test('whoever subscribes for a service receives the events of its trust bundles', () => {
+  const files = { 'tls.pem': certificate };
+  const host = expandHostGroup('web', [{ name: 'orders', ...expand({ files }) }], createEnvironment());
+  for (const acl of [toAcl(host), toAcl(expand({ ...pod, files }).objects)]) {
+    expect(acl.allowsEvent('spiffe/trust_bundle/web', 'spiffe/trust-bundle-change')).toBe(true);
+    expect(acl.allowsEvent('pki/trust-bundle', 'pki/trust-bundle-change')).toBe(true);
+  }
+});
+
 describe('a host group', () => {
   test('can mint nothing without services', () => {
     const derived = expandHostGroup('web', [], createEnvironment());

@@ -23,6 +23,7 @@ import {
   formatRule,
   getPkiReportPath,
   reportCapabilities,
+  spiffeBundleEventRules,
   spiffeReportPath,
   subscribeRule,
   type WatchedPath,
@@ -35,7 +36,7 @@ export interface ServiceExpansion {
   /** The objects that belong to the service alone, starting with its policy. */
   readonly objects: readonly DerivedObject[];
   readonly delivery: ServiceDelivery;
-  /** The secrets whose events the service's hosts receive. */
+  /** The secrets and PKI trust bundles whose events the service's hosts receive. */
   readonly watched: readonly WatchedPath[];
   /** The PKI mounts whose trust bundles the service's hosts report. */
   readonly pkiMounts: readonly string[];
@@ -82,7 +83,7 @@ export function expandService(
     formatEventRules({ apiPath: getServicePath(name), isListable: false }, ['read']),
     subscribeRule,
     ...needs.map((need) => formatNeedRules(name, need)),
-    ...minting.map(({ path }) => formatMintRules(path)),
+    ...minting.map(({ path }) => formatMintRules(path) + spiffeBundleEventRules),
     ...('hosts' in place ? [] : reports.map(formatReportRule)),
   ].join('');
   const toId = (one: string): string => `spiffe://${spiffe?.trustDomain}${getServiceIdPath(one)}`;
@@ -148,6 +149,7 @@ function derivePkiRole(
 }
 
 function formatNeedRules(name: string, need: Need): string {
+  const watched = findWatchedPath(need);
   if (need.kind === 'certificate') {
     const issue = (action: string): string =>
       formatRule(
@@ -155,9 +157,8 @@ function formatNeedRules(name: string, need: Need): string {
         ['update'],
         'denied_parameters = { "alt_names" = ["*@*"] }',
       );
-    return issue('issue') + issue('sign');
+    return issue('issue') + issue('sign') + (watched === undefined ? '' : formatEventRules(watched));
   }
-  const watched = findWatchedPath(need);
   if (watched !== undefined) return formatEventRules(watched, ['read']);
   const leases =
     need.kind === 'dynamic-credential' ? formatRule(`sys/leases/revoke/${need.apiPath}/*`, ['update']) : '';

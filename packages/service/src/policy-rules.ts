@@ -36,7 +36,16 @@ export const reportCapabilities = ['update', 'delete'] as const;
 
 export const formatReportRule = (path: string): string => formatRule(path, reportCapabilities);
 
-export function findWatchedPath({ kind, apiPath }: Need): WatchedPath | undefined {
+/** The rules that let an agent learn of a rotation or a taint of the SPIFFE mount. Anyone can read the bundle. */
+export const spiffeBundleEventRules: string = formatEventRules({
+  apiPath: `${spiffeMount}trust_bundle/web`,
+  isListable: false,
+});
+
+/** Returns the path whose events announce a change of what the need delivers. For a certificate, that is the trust bundle. */
+export function findWatchedPath(need: Need): WatchedPath | undefined {
+  if (need.kind === 'certificate') return { apiPath: `${need.mount}trust-bundle`, isListable: false };
+  const { kind, apiPath } = need;
   const hasEvents = kind === 'kv-v1' || kind === 'kv-v2' || kind === 'static-credential';
   return hasEvents ? { apiPath, isListable: kind === 'kv-v1' } : undefined;
 }
