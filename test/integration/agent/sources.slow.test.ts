@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import { ChangeFeeds } from '@lockstep/agent/changes/change-feed';
 import { type LoginMethod, readCredentialFile } from '@lockstep/agent/login/login-methods';
 import { openSession } from '@lockstep/agent/login/session';
+import { SharedMounts } from '@lockstep/agent/sources/shared-mounts';
 import { openSource, type SourceClient, type SourceOptions } from '@lockstep/agent/sources/source';
 import { type AuthenticatedClient, type Client, openHttpClient, requireApplied } from '@lockstep/client';
 import { requireText } from '@lockstep/client/rotation/responses';
@@ -393,5 +394,48 @@ describe('a session', () => {
     issued = await cluster.write('pki/issue/host', { common_name: 'second' });
     await session.request('write', 'auth/token/revoke-self');
     expect(await lookUp(session)).toMatchObject({ meta: { common_name: 'second' } });
+  });
+});
+
+describe('secrets that share the lookup of a mount', () => {
+  const lookups: string[] = [];
+  const openShared = (mounts: SharedMounts, token: string, path: string) => {
+    const request: SourceClient['request'] = (operation, target, data, options) => {
+      if (target.startsWith('sys/internal/ui/mounts/')) lookups.push(path);
+      return client.request(operation, target, data, { ...options, token });
+    };
+    return mounts
+      .open((locate) => openSource({ request }, { path, now: Date.now, locate }))
+      .then((source) => source.revealFields(), String);
+  };
+
+  it('reveal nothing to a token without access, and suffer nothing from it', async () => {
+    await cluster.write('sys/mounts/hidden', { type: 'kv' });
+    for (const name of ['a', 'b']) await cluster.write(`hidden/${name}`, { name });
+    const reader = await cluster.createToken({ policies: [await cluster.createPolicy('hidden', ['hidden/*'])] });
+    const stranger = await cluster.createToken({ policies: ['default'] });
+    const removeId = (error: unknown): string => String(error).replace(/policy explain [\w-]+/, '');
+    const alone = removeId(await openShared(new SharedMounts(), stranger, 'hidden/a'));
+    const mounts = new SharedMounts();
+    const raced = await Promise.all([stranger, reader].map((token) => openShared(mounts, token, 'hidden/a')));
+    expect(raced[1]).toEqual({ name: 'a' });
+
+    lookups.length = 0;
+    const both = await Promise.all(['a', 'b'].map((name) => openShared(mounts, reader, `hidden/${name}`)));
+    expect([both, lookups]).toEqual([[{ name: 'a' }, { name: 'b' }], ['hidden/a']]);
+    expect(removeId(await openShared(mounts, stranger, 'hidden/a'))).toBe(alone);
+  });
+
+  it('follow an upgrade to version 2, and tell apart mounts with a common prefix', async () => {
+    const [mounts, token] = [new SharedMounts(), cluster.node.rootToken];
+    await cluster.write('sys/mounts/team/one', { type: 'kv' });
+    await cluster.write('sys/mounts/team/one-more', { type: 'kv-v2' });
+    await cluster.write('team/one/a', { name: 'a' });
+    await cluster.write('team/one-more/data/a', { data: { name: 'more' } });
+    expect(await openShared(mounts, token, 'team/one/a')).toEqual({ name: 'a' });
+    expect(await openShared(mounts, token, 'team/one-more/a')).toEqual({ name: 'more' });
+    await cluster.write('sys/mounts/team/one/tune', { options: { version: '2' } });
+    await waitUntil(async () => (await cluster.admin.request('read', 'team/one/data/a')).kind === 'applied');
+    expect(await openShared(mounts, token, 'team/one/a')).toEqual({ name: 'a' });
   });
 });

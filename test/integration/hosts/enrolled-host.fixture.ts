@@ -20,7 +20,7 @@ export async function prepareForServices(node: TestNode, namespace = ''): Promis
     ['sys/mounts/spiffe', { type: 'spiffe' }],
     ['sys/auth/approle', { type: 'approle' }],
     ['sys/auth/spiffe', { type: 'spiffe' }],
-    ['spiffe/config', { trust_domain: 'example.org' }],
+    ['spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' }],
     ['auth/spiffe/config', login],
     ['sys/policies/acl/shop', { policy: 'path "secret/data/shop/*" { capabilities = ["read"] }' }],
     ['identity/group', { name: 'shop', policies: ['shop'] }],

@@ -5,7 +5,13 @@ import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { RequestError } from '@lockstep/client/request-error';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
-import { reportDelayMsMax, reporterNameLengthMax, reportIntervalMs, withdrawalDeadlineMs } from './limits.ts';
+import {
+  firstConfirmationWaitMsMax,
+  reportDelayMsMax,
+  reporterNameLengthMax,
+  reportIntervalMs,
+  withdrawalDeadlineMs,
+} from './limits.ts';
 
 /** Sequence numbers of trust bundles, by the path at which they are reported, such as `pki/trust-bundle/report`. */
 export type BundleSequences = ReadonlyMap<string, number>;
@@ -71,7 +77,11 @@ class BundleReport {
   readonly sequences = new Map<BundleHolder, number>();
   readonly #log: Log;
   readonly #loop: RefreshLoop;
+  /** Wakes `#loop` if the oldest bundle still differs from the reported one after a delay. */
+  readonly #changeCheck: RefreshLoop;
   #sent: number | undefined;
+  /** Set while a holder has confirmed no bundle. It is on the `performance.now` clock. */
+  #confirmationDeadlineMs: number | undefined;
   #refusalCode: string | undefined;
 
   constructor(target: ReportTarget, log: Log) {
@@ -82,16 +92,19 @@ class BundleReport {
       { action: 'report', onError: () => undefined, run: (signal) => this.#send(signal) },
       Infinity,
     );
+    this.#changeCheck = new RefreshLoop({ action: 'report', run: async () => this.#checkForChange() }, Infinity);
   }
 
   set(holder: BundleHolder, sequence: number | undefined): void {
     if (sequence === undefined) this.sequences.delete(holder);
     else this.sequences.set(holder, sequence);
-    if (this.#getOldest() !== this.#sent) this.#loop.wake(randomInt(reportDelayMsMax));
+    if (this.#getOldest() > 0) this.#confirmationDeadlineMs = undefined;
+    else this.#confirmationDeadlineMs ??= performance.now() + firstConfirmationWaitMsMax;
+    if (this.#getOldest() !== this.#sent) this.#changeCheck.wake(randomInt(reportDelayMsMax));
   }
 
   async close(withdraw: boolean): Promise<void> {
-    await this.#loop.stop();
+    await Promise.all([this.#changeCheck.stop(), this.#loop.stop()]);
     const { client, path, name } = this.target;
     // A denied token cannot have a report.
     if (withdraw && this.#refusalCode !== 'denied')
@@ -100,6 +113,14 @@ class BundleReport {
 
   #getOldest(): number {
     return Math.min(...this.sequences.values());
+  }
+
+  /** Returns the delay before the next check. */
+  #checkForChange(): number {
+    const waitMs = (this.#confirmationDeadlineMs ?? 0) - performance.now();
+    if (waitMs > 0) return waitMs;
+    if (this.#getOldest() !== this.#sent) this.#loop.wake();
+    return Infinity;
   }
 
   async #send(signal: AbortSignal): Promise<number> {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createReportSender } from './host-report.ts';
-import { hostReportBurst } from './limits.ts';
+import { firstHostReportWaitMsMax, hostReportBurst } from './limits.ts';
 
 it("reports a service's recovery within 30 seconds, while another service's error keeps changing", async () => {
   const sent: { readonly second: number; readonly services: unknown }[] = [];
@@ -20,4 +20,20 @@ it("reports a service's recovery within 30 seconds, while another service's erro
   expect(sent).toHaveLength(hostReportBurst + 1);
   expect(sent.at(-1)?.services).toContainEqual(recovered);
   expect(sent.at(-1)?.second).toBeLessThanOrEqual(40);
+});
+
+it.each([
+  ['all services are ready', 3, [3]],
+  ['a service has not started in time', Infinity, [firstHostReportWaitMsMax / 1_000]],
+])('sends its first report when %s', async (_, readySecond, expected) => {
+  const seconds: number[] = [];
+  let second = 0;
+  const send = createReportSender({
+    request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
+  });
+  for (; second < 60; second++) {
+    const services = [1, 2, readySecond].map((at) => ({ name: `${at}`, version: 1, ready: second >= at, error: '' }));
+    await send({ agent_version: '1', services }, second * 1_000, new AbortController().signal);
+  }
+  expect(seconds).toEqual(expected);
 });

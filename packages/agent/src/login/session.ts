@@ -3,7 +3,7 @@ import {
   createAuthenticatedClient,
   type LoginConfig,
 } from '@lockstep/client/authenticated-client';
-import type { Client, ClientOptions, JsonObject, Outcome } from '@lockstep/client/client';
+import type { AppliedOutcome, Client, ClientOptions, JsonObject, Outcome } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
@@ -17,6 +17,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly login: LoginMethod;
   /** The token of an earlier process. It is used while it is valid, because the leases of that process end with it. */
   readonly savedToken?: Secret | undefined;
+  /** The result of another session's `handOver`. It replaces the first login. */
+  readonly firstLogin?: AppliedOutcome | undefined;
   /** The next step after a refused login, if the caller knows the likely cause. */
   readonly refusalHint?: string | undefined;
 }
@@ -24,6 +26,11 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
 export interface Session extends AuthenticatedClient {
   /** Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its leases. */
   readonly hasUseLimit: () => boolean;
+  /**
+   * Gives the token to another session, and closes this one. `logOut` then revokes nothing. It returns undefined, and changes nothing,
+   * if the session has not logged in, or has used up part of its token.
+   */
+  readonly handOver: () => AppliedOutcome | undefined;
 }
 
 /**
@@ -60,17 +67,26 @@ export function openSession(client: Client, options: SessionOptions): Session {
     const own = openHttpClient({ ...connection, certPem: await login.certificate(), keyPem: await login.key() });
     return await own.request(operation, target, ...rest).finally(own.close);
   };
-  let hasUseLimit = false;
+  let last: AppliedOutcome | undefined;
   const send = async (): Promise<Outcome> => {
-    const outcome = await logIn();
-    if (outcome.kind === 'applied') hasUseLimit = Boolean(outcome.auth?.['num_uses']);
+    const outcome = (last === undefined ? options.firstLogin : undefined) ?? (await logIn());
+    if (outcome.kind === 'applied') last = outcome;
     return outcome;
   };
-  const session = {
-    ...createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken }),
-    hasUseLimit: () => hasUseLimit,
+  const session = createAuthenticatedClient({ ...client, request }, { path, data: () => ({}), send, onError, onToken });
+  const hasUseLimit = (): boolean => Boolean(last?.auth?.['num_uses']);
+  let ownsToken = login.method !== 'token';
+  return {
+    ...session,
+    hasUseLimit,
+    logOut: async () => (ownsToken ? await session.logOut() : session.close()),
+    handOver: () => {
+      if (!ownsToken || last === undefined || hasUseLimit()) return undefined;
+      ownsToken = false;
+      session.close();
+      return last;
+    },
   };
-  return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }
 
 /** Adds the next step to the error of a login, which tells an unauthenticated caller little. */

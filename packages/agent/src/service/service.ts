@@ -7,7 +7,7 @@ import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
-import { openSession } from '../login/session.ts';
+import { openSession, type Session } from '../login/session.ts';
 import type { AgentContext } from '../workload/context.ts';
 import { buildSvidLogin } from '../workload/credentials.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
@@ -74,6 +74,8 @@ class RunningService implements Workload {
   #setReady: () => void = () => undefined;
   #stopWatching: () => void = () => undefined;
   #running: Running | undefined;
+  /** Has read the definition during the current refresh, because no workload had a token. */
+  #firstSession: Session | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
   #isRefused = false;
 
@@ -128,6 +130,10 @@ class RunningService implements Workload {
       // A retry before the next poll or event would get the same answer.
       if (!(error instanceof DefinitionError)) throw error;
       this.#recordFailure(error);
+    } finally {
+      // Unless the workload has taken the token, it owns nothing, so it is left to expire if its revocation fails.
+      await this.#firstSession?.logOut();
+      this.#firstSession = undefined;
     }
     return pickRenewalDelayMs(2 * this.#context.refreshIntervalMs);
   }
@@ -160,13 +166,8 @@ class RunningService implements Workload {
   /** The workload, which keeps the service's token, cannot start without a definition. */
   async #readWithNewToken(login: LoginMethod, signal: AbortSignal): Promise<Definition> {
     const { client, connection } = this.#context;
-    // The token owns nothing, so it is left to expire if its revocation fails.
-    const session = openSession(client, { connection, login, onError: () => undefined });
-    try {
-      return await readDefinition(session, this.#options.service, signal);
-    } finally {
-      await session.logOut();
-    }
+    this.#firstSession = openSession(client, { connection, login, onError: () => undefined });
+    return await readDefinition(this.#firstSession, this.#options.service, signal);
   }
 
   /** Returns how the host mints the service's SVIDs. If the service is not one of the host's, it removes the service and throws. */
@@ -215,7 +216,8 @@ class RunningService implements Workload {
   }
 
   #start(state: ServiceState, content: Content): void {
-    const workload = startWorkload(this.#context, { ...this.#options, ...content, needsToken: true });
+    const options = { ...this.#options, ...content, needsToken: true, firstSession: this.#firstSession };
+    const workload = startWorkload(this.#context, options);
     this.#running = { state, content, workload };
     void workload.ready.then(this.#setReady);
     if (this.#options.login.kind === 'own' && workload.session !== undefined) this.#watch(workload.session);

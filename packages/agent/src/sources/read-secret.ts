@@ -16,6 +16,14 @@ export interface SecretLocation {
   /** `assumed-kv-v2` means that the token cannot see the mount, or that there is none. */
   readonly engine: 'kv-v1' | 'kv-v2' | 'assumed-kv-v2' | 'other';
   readonly isAws?: true;
+  /** Set if the lookup has found a KV mount. */
+  readonly kvMount?: KvMount;
+}
+
+interface KvMount {
+  /** It ends with a slash. */
+  readonly path: string;
+  readonly engine: 'kv-v1' | 'kv-v2';
 }
 
 export interface SecretResponse {
@@ -65,9 +73,17 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
     });
   if (type === 'aws') return { path, apiPath: path, engine: 'other', isAws: true };
   if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
-  if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, listPath: path, engine: 'kv-v1' };
+  return locateInKvMount(
+    { path: mount, engine: isObject(options) && options['version'] === '2' ? 'kv-v2' : 'kv-v1' },
+    path,
+  );
+}
+
+export function locateInKvMount(kvMount: KvMount, path: string): SecretLocation {
+  const { path: mount, engine } = kvMount;
+  if (engine === 'kv-v1') return { path, apiPath: path, listPath: path, engine, kvMount };
   const name = path.slice(mount.length);
-  return { path, apiPath: `${mount}data/${name}`, listPath: `${mount}metadata/${name}`, engine: 'kv-v2' };
+  return { path, apiPath: `${mount}data/${name}`, listPath: `${mount}metadata/${name}`, engine, kvMount };
 }
 
 /**

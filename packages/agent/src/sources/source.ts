@@ -51,6 +51,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly pollIntervalMs?: number | undefined;
   /** The number of folders that share the limit of secrets. Defaults to 1. */
   readonly folderCount?: number | undefined;
+  /** Replaces the lookup of the mount. */
+  readonly locate?: typeof locateSecret | undefined;
   /** The result of `save`. Its lease is used if it is still valid and the client has the same token. */
   readonly saved?: Secret | undefined;
   /** Cancels `openSource`, except while a lease may be created. */
@@ -315,7 +317,7 @@ export class Source {
 
   async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {
     const { path, now, folderCount, pollIntervalMs = pollIntervalMsDefault } = this.#options;
-    const location = this.#location ?? (await locateSecret(this.#client, path, signal));
+    const location = this.#location ?? (await (this.#options.locate ?? locateSecret)(this.#client, path, signal));
     signal?.throwIfAborted();
     const sentAtMs = now();
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.

@@ -8,6 +8,7 @@ import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
+import { SharedMounts } from '../sources/shared-mounts.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
@@ -30,13 +31,14 @@ export interface AgentContextOptions {
   readonly enrollment?: string | undefined;
 }
 
-/** What the workloads of one agent share: connections, subscriptions, trust bundles and batches of SVID requests. */
+/** What the workloads of one agent share: connections, subscriptions, trust bundles, lookups of mounts and batches of SVID requests. */
 export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;
   readonly refreshIntervalMs: number;
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
+  readonly mounts: SharedMounts;
   /** Admits the generation of RSA keys. */
   readonly keyQueue: ConcurrencyLimiter;
   readonly steps: StepQueue;
@@ -60,6 +62,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(steps),
+    mounts: new SharedMounts(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
     hostName: options.hostName ?? hostname(),

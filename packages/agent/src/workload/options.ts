@@ -4,6 +4,7 @@ import type { Client } from '@lockstep/client/client';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
+import type { Session } from '../login/session.ts';
 
 export type Requester = Pick<Client, 'request'>;
 
@@ -73,6 +74,8 @@ export interface WorkloadOptions extends WorkloadSpec {
   readonly login: WorkloadLogin;
   /** Makes a workload with `spiffe` log in, even if no file needs its token. */
   readonly needsToken?: boolean;
+  /** A session that has just logged in as the workload. The workload takes its token, unless it has a saved one. */
+  readonly firstSession?: Pick<Session, 'handOver'> | undefined;
 }
 
 export interface Workload {

@@ -1,7 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
-import { openSource, type Source, type SourceClient, type WatchChanges } from '../sources/source.ts';
+import {
+  openSource,
+  type Source,
+  type SourceClient,
+  type SourceOptions,
+  type WatchChanges,
+} from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 
@@ -37,11 +43,12 @@ export class SavedSecret {
     this.#options = options;
     this.#state = options.saved;
     const { client, path, health } = options;
-    const run = async (signal: AbortSignal): Promise<number> => {
+    const open = (signal: AbortSignal, locate?: SourceOptions['locate']): Promise<Source> => {
       const saved = this.#state?.lease?.saved;
-      this.#source ??= await openSource(client, {
+      return openSource(client, {
         path,
         signal,
+        locate,
         now: context.now,
         folderCount: options.folderCount,
         changes: options.changes,
@@ -53,6 +60,10 @@ export class SavedSecret {
         onExpiryChange: (source) => this.#copyState(source),
         onRefresh: () => this.#update(),
       });
+    };
+    const run = async (signal: AbortSignal): Promise<number> => {
+      // With a shared lookup, each retry that fails would read twice.
+      this.#source ??= await (health.hasResult ? open(signal) : context.mounts.open((locate) => open(signal, locate)));
       this.#update();
       return Infinity;
     };

@@ -15,7 +15,7 @@ export interface SavedToken {
   readonly expiresMs?: number | undefined;
 }
 
-export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint'> {
+export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint' | 'firstLogin'> {
   readonly login: LoginMethod;
   /** The result of `save`. */
   readonly saved: readonly SavedToken[];
@@ -40,13 +40,12 @@ export class SavedSession {
     this.#loop.wake();
   };
 
-  constructor(context: AgentContext, { login, refusalHint, saved, health, onChange }: SavedSessionOptions) {
+  constructor(context: AgentContext, { saved, health, onChange, ...options }: SavedSessionOptions) {
     this.#context = context;
     this.#tokens = saved.map(({ id, expiresMs }) => ({ id: Secret.fromText(id), expiresMs }));
     const session = openSession(context.client, {
+      ...options,
       connection: context.connection,
-      login,
-      refusalHint,
       savedToken: this.current?.id,
       onError: health.fail,
       onToken: (id, ttlSeconds) => {
