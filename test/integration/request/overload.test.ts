@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -9,6 +10,9 @@ beforeAll(async () => {
   node = await startTestNode();
   await node.call('POST', 'sys/mounts/load', { body: { type: 'kv' } });
   await node.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
+  await node.data('POST', 'sys/mounts/spiffe', { type: 'spiffe' });
+  await node.data('POST', 'spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+  await node.data('POST', 'spiffe/role/web', { template: '/web' });
 });
 afterAll(() => node.close());
 
@@ -52,14 +56,16 @@ function overload(onShed: () => Promise<void>): Promise<readonly string[]> {
 test('sheds the excess writes of one token with 503, stores none of them, and serves others', async () => {
   const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const token: string = JSON.parse(created.text).auth.client_token;
+  const public_key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' }).toString();
   const heads = await overload(async () => {
     const others = await Promise.all([
       node.call('GET', 'auth/token/lookup-self', { token }),
       node.call('GET', 'sys/health'),
-      // This priority request has the token whose other requests are shed.
+      // These renewals have the token whose other requests are shed.
       node.call('POST', 'auth/token/renew', { body: { token } }),
+      node.call('POST', 'spiffe/role/web/mintx509', { body: { public_key } }),
     ]);
-    expect(others.map(({ status }) => status)).toEqual([200, 200, 200]);
+    expect(others.map(({ status }) => status)).toEqual([200, 200, 200, 200]);
     expect((await node.call('POST', 'sys/containment/contain', { body: { principal: token } })).status).toBe(200);
     expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).not.toBe(200);
   });

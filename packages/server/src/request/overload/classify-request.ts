@@ -12,7 +12,10 @@ import { isPublicWrappingToken } from '../wrapping/public-wrapping.ts';
 
 /** A waiting request's place in the queue. It grants no access, so it may come from a state that is out of date. */
 export interface RequestClass {
-  readonly isPriority: boolean;
+  /** Renewals have a share of their own, so that a fleet's renewals do not delay a revocation. */
+  readonly kind: 'priority' | 'renewal' | 'ordinary';
+  /** Whether the request should wait instead of being shed. It needs a valid token. */
+  readonly isProtected: boolean;
   /** The token's tenant, namespace and id. All clients without a valid token are one tenant, divided by network. */
   readonly shareKeys: readonly string[];
 }
@@ -34,21 +37,22 @@ export function classifyRequest(
     const token = runtime && request.token && findValidToken(runtime, request.token, runtime.estimateNowMs(wallMs));
     if (runtime !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
       const home = readScope(runtime, getTokenNamespace(token));
-      return {
-        isPriority: isPriority || hasPriorityRoute(runtime, request),
-        shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id],
-      };
+      const kind = isPriority ? 'priority' : classifyRoute(runtime, request);
+      return { kind, isProtected: kind !== 'ordinary', shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id] };
     }
   } catch (error) {
     // The pipeline reports the error, such as an unknown namespace.
     if (!(error instanceof LockstepError)) throw error;
   }
-  return { isPriority, shareKeys: ['unauthenticated', getNetworkPrefix(request)] };
+  return { kind: isPriority ? 'priority' : 'ordinary', isProtected: false, shareKeys: ['unauthenticated', getNetworkPrefix(request)] };
 }
 
-function hasPriorityRoute(runtime: Runtime, request: ApiRequest): boolean {
+function classifyRoute(runtime: Runtime, request: ApiRequest): RequestClass['kind'] {
   const { scope, operation, path } = resolveRequestScope(runtime, request);
   const mount = resolveMount(runtime, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
-  return found?.kind === 'found' && found.match.route.isPriority;
+  if (found?.kind !== 'found') return 'ordinary';
+  const { isPriority, isRenewal } = found.match.route;
+  if (isPriority) return 'priority';
+  return isRenewal ? 'renewal' : 'ordinary';
 }

@@ -12,6 +12,10 @@ export const toleratedQueueLength = 256;
 export const drainingQueueRatio = 0.9;
 /** Maximum waiting requests. A longer queue sheds its oldest ones even while the node is stalled. */
 export const waitingRequestsMax = 8_192;
+/** Maximum waiting requests that are exempt from shedding. Other clients keep the rest of the queue. */
+export const protectedRequestsMax: number = waitingRequestsMax / 2;
+/** A token's request is exempt only while the token has at most this many waiting in its class. */
+export const protectedRequestsPerClientMax = 16;
 /** Maximum requests that leave the queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
 

@@ -27,7 +27,7 @@ test('refuses a limited number of requests in each turn, until none is left', as
   const loop = new VirtualEventLoop();
   const shedder = new LoadShedder({
     scheduler: new TurnScheduler(loop),
-    classify: () => ({ isPriority: false, shareKeys: ['token'] }),
+    classify: () => ({ kind: 'ordinary', isProtected: false, shareKeys: ['token'] }),
     onRefused: ({ refusal }) => {
       refusedCount += 1;
       return Promise.resolve(refusal);

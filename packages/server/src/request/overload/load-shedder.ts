@@ -37,12 +37,13 @@ export class LoadShedder {
     const free = this.#queue.tryStart();
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {
-      const { isPriority, shareKeys } = this.#options.classify(request);
+      const { kind, isProtected, shareKeys } = this.#options.classify(request);
       const timeoutMs = getRequestDeadline(request, 0);
       this.#queue.add({
-        // Priority requests form one share, so they go first but take at most half of a contended window.
-        shareKeys: [isPriority ? 'priority' : 'ordinary', ...shareKeys],
-        isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && !isPriority),
+        // Each kind forms one share, so the first two overtake a backlog but take at most half of a contended window.
+        shareKeys: [kind, ...shareKeys],
+        isProtected,
+        isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && kind !== 'priority'),
         start: (slot, waitedMs) =>
           resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
         drop: (reason) => {

@@ -26,9 +26,10 @@ class Simulation {
       else this.running.push({ slot, client, sentMs });
     };
     const drop = (): void => void this.dropped.set(client, (this.dropped.get(client) ?? 0) + 1);
+    const isProtected = shareKeys[0] === 'renewal';
     for (let sent = 0; sent < count; sent++) {
       const slot = this.queue.tryStart();
-      if (slot === undefined) this.queue.add({ shareKeys, isAbandoned: () => client === 'gone', start, drop });
+      if (slot === undefined) this.queue.add({ shareKeys, isProtected, isAbandoned: () => client === 'gone', start, drop });
       else start(slot);
     }
   }
@@ -123,6 +124,42 @@ describe('at three times its capacity', () => {
       node.send('one', 30, ['one', 'token']);
     });
     expect(node.served('one').length).toBeGreaterThan(3_000);
+  });
+});
+
+describe('renewals', () => {
+  const renewFleet = (node: Simulation): void => {
+    for (let host = 0; host < 1_000; host++) node.send('fleet', 1, ['renewal', 'shop', String(host)]);
+  };
+
+  test('of a whole fleet go before a flood of reads, and none is shed', () => {
+    const node = new Simulation(1_000);
+    node.run(3, { 'ordinary/shop/reader': 3_000 });
+    renewFleet(node);
+    node.run(3, { 'ordinary/shop/reader': 3_000 });
+    expect([[...node.dropped.keys()], node.served('fleet').length]).toEqual([['ordinary/shop/reader'], 1_000]);
+  });
+
+  test('stay in a queue that overflows during an election', () => {
+    const node = new Simulation(0);
+    renewFleet(node);
+    node.run(5, { 'ordinary/shop/reader': 3_000 });
+    node.perSecond = 1_000;
+    node.run(3, { 'ordinary/shop/reader': 3_000 });
+    expect(node.served('fleet').length).toBe(1_000);
+  });
+
+  test.each([1, 100_000])('from %i flooding tokens of one tenant delay no other tenant', (tokens) => {
+    const node = new Simulation(1_000);
+    let sent = 0;
+    node.run(10, () => {
+      for (let count = 0; count < 30; count++) node.send('flood', 1, ['renewal', 'greedy', String(sent++ % tokens)]);
+      node.send('ordinary/shop/reader', 3);
+      node.send('renewal/shop/host', 1);
+    });
+    expect([...node.dropped.keys()]).toEqual(['flood']);
+    for (const client of ['ordinary/shop/reader', 'renewal/shop/host'])
+      expect(Math.max(...node.served(client))).toBeLessThan(500);
   });
 });
 

@@ -2,6 +2,8 @@ import type { EventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
 import {
   busyUtilization,
   busyWindowSlotsMin,
+  protectedRequestsMax,
+  protectedRequestsPerClientMax,
   queueDelayTargetMs,
   reservedSlots,
   reservedSlotsPerClient,
@@ -19,6 +21,8 @@ import { type Share, ShareTree } from '../../offload/share-tree.ts';
 export interface QueuedRequest {
   /** The path to the request's share, such as its namespace and then its token. It must not be empty. */
   readonly shareKeys: readonly string[];
+  /** Exempts the request from shedding, within limits for its share and for the queue. */
+  readonly isProtected: boolean;
   /** Reports whether nobody needs the result any more. */
   readonly isAbandoned: (waitedMs: number) => boolean;
   readonly start: (slot: Slot, waitedMs: number) => void;
@@ -31,6 +35,11 @@ export interface Slot {
   readonly share: Share<QueuedRequest> | undefined;
   /** The reserve that the slot belongs to, if it is beyond the window. */
   readonly reserve?: Reserve | undefined;
+}
+
+interface QueueEntry {
+  readonly queuedMs: number;
+  readonly share: Share<QueuedRequest>;
 }
 
 /** The reserved slots of one level of the shares. */
@@ -49,8 +58,9 @@ export class RequestQueue {
   readonly #loop: EventLoopMonitor;
   readonly #detector = new OverloadDetector();
   readonly #shares = new ShareTree<QueuedRequest>();
-  /** Oldest first. */
-  readonly #waiting = new Map<QueuedRequest, { readonly queuedMs: number; readonly share: Share<QueuedRequest> }>();
+  readonly #waiting = new Map<QueuedRequest, QueueEntry>();
+  /** The waiting requests that may be shed, oldest first. Only their delay starts shedding. */
+  readonly #sheddable = new Map<QueuedRequest, QueueEntry>();
   /** Oldest first. */
   readonly #slots = new Set<Slot>();
   /** Indexed by the depth of a share. */
@@ -82,8 +92,14 @@ export class RequestQueue {
   add(request: QueuedRequest): void {
     const nowMs = this.#loop.nowMs();
     this.#lastQueuedMs = nowMs;
-    if (this.#waiting.size === 0) this.#detector.observe(nowMs, 0, 0);
-    this.#waiting.set(request, { queuedMs: nowMs, share: this.#shares.add(request.shareKeys, request) });
+    if (this.#sheddable.size === 0) this.#detector.observe(nowMs, 0, 0);
+    const entry = { queuedMs: nowMs, share: this.#shares.add(request.shareKeys, request) };
+    const isProtected =
+      request.isProtected &&
+      entry.share.items.size <= protectedRequestsPerClientMax &&
+      this.#waiting.size - this.#sheddable.size < protectedRequestsMax;
+    this.#waiting.set(request, entry);
+    if (!isProtected) this.#sheddable.set(request, entry);
     if (this.#waiting.size > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
   }
 
@@ -100,8 +116,8 @@ export class RequestQueue {
     if (nowMs - this.#period.startMs >= windowPeriodMs) this.#endPeriod(nowMs);
     this.#startWaiting(nowMs);
     if (this.#hasCompleted) {
-      const oldestMs = this.#waiting.values().next().value?.queuedMs ?? nowMs;
-      this.#detector.observe(nowMs, nowMs - oldestMs, this.#waiting.size);
+      const oldestMs = this.#sheddable.values().next().value?.queuedMs ?? nowMs;
+      this.#detector.observe(nowMs, nowMs - oldestMs, this.#sheddable.size);
     }
     this.#hasCompleted = false;
     if (this.#detector.isOverloaded(nowMs)) this.#shedOldest(shedPerTurnMax, nowMs - queueDelayTargetMs);
@@ -135,6 +151,7 @@ export class RequestQueue {
         continue;
       }
       this.#waiting.delete(request);
+      this.#sheddable.delete(request);
       if (request.isAbandoned(nowMs - queuedMs)) {
         this.#shares.remove(share, request);
         request.drop('abandoned');
@@ -160,9 +177,10 @@ export class RequestQueue {
 
   #shedOldest(countMax: number, queuedBeforeMs: number): void {
     let count = 0;
-    for (const [request, { queuedMs, share }] of this.#waiting) {
+    for (const [request, { queuedMs, share }] of this.#sheddable) {
       if (queuedMs >= queuedBeforeMs || ++count > countMax) return;
       this.#waiting.delete(request);
+      this.#sheddable.delete(request);
       this.#shares.remove(share, request);
       request.drop('shed');
     }

@@ -27,7 +27,7 @@ test('revocations that wait for a slow standby make no other request queue', asy
   let queued = 0;
   const shedder = new LoadShedder({
     scheduler: new TurnScheduler(),
-    classify: () => ({ isPriority: false, shareKeys: [String(queued++)] }),
+    classify: () => ({ kind: 'ordinary', isProtected: false, shareKeys: [String(queued++)] }),
     onRefused: ({ refusal }) => Promise.resolve(refusal),
   });
   const standby = Promise.withResolvers<readonly string[]>();
