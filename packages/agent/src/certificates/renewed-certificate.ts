@@ -70,11 +70,12 @@ export class RenewedCertificate {
       location.kind === 'pki' ? ['trust-bundle', 'trust-bundle/report'] : ['trust_bundle/web', 'trust_bundle/report'];
     this.reportPath = `${location.mount}/${reportPath}`;
     this.#stopWatching = options.changes(`${location.mount}/${eventPath}`, () => polled.wake());
-    this.#loop = health.startLoop(options.action, async (signal) => {
+    const renew = async (signal: AbortSignal): Promise<number> => {
       const delayMs = await this.#renewer.renew(signal);
       if (getError() !== undefined) throw new Error(getError());
       return delayMs;
-    });
+    };
+    this.#loop = health.startLoop(options.action, renew, this.#renewer.getRemainingMs);
   }
 
   /** The certificate may have expired. */

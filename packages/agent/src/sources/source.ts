@@ -193,7 +193,8 @@ export class Source {
     if (onChange === undefined && !isLeased) return;
     const action = isLeased ? `renew the lease from ${path}` : `read ${path}`;
     const run = (stopped: AbortSignal): Promise<number> => this.#refreshAndNotify(stopped);
-    const loop = new RefreshLoop({ action, onError, schedule, run }, this.#tokenSignal?.aborted === true ? 0 : delayMs);
+    const task = { action, onError, schedule, run, getRemainingMs: () => (this.expiresAtMs ?? 0) - now() };
+    const loop = new RefreshLoop(task, this.#tokenSignal?.aborted === true ? 0 : delayMs);
     const stopWatching =
       (isLeased ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ?? (() => undefined);
     this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };

@@ -26,13 +26,13 @@ export class ItemHealth {
   }
 
   /** Starts a loop at once, and records the result of each run. `run` returns the delay before the next, in milliseconds. */
-  startLoop(action: string, run: (signal: AbortSignal) => Promise<number>): RefreshLoop {
+  startLoop(action: string, run: (signal: AbortSignal) => Promise<number>, getRemainingMs?: () => number): RefreshLoop {
     const runAndRecord = async (signal: AbortSignal): Promise<number> => {
       const delayMs = await run(signal);
       this.succeed();
       return delayMs;
     };
-    return new RefreshLoop({ action, onError: this.fail, run: runAndRecord }, 0);
+    return new RefreshLoop({ action, onError: this.fail, run: runAndRecord, getRemainingMs }, 0);
   }
 
   #set(error: string | undefined): void {

@@ -63,6 +63,9 @@ export class CertificateRenewer<Issued extends IssuedChain, Bundle extends Trust
     return this.#current && this.#bundle && { certificate: this.#current, bundle: this.#bundle };
   }
 
+  /** Returns the certificate's remaining lifetime, which is not positive if there is no valid one. */
+  readonly getRemainingMs = (): number => (this.#current?.expiresMs ?? 0) - this.#options.now();
+
   /** Adopts the latest polled bundle. */
   updateBundle(): void {
     const { polled, now } = this.#options;

@@ -11,6 +11,9 @@ export const timerDelayMsMax: number = 24 * 3_600_000;
 /** Initial delay before a failed background task is retried. Doubles after each failure. */
 export const retryDelayMsInitial = 250;
 export const retryDelayMsMax = 30_000;
+/** A failed renewal is retried within this fraction of the credential's remaining lifetime, unless that is less than the minimum. */
+export const retryLifetimeFractionMax = 0.25;
+export const urgentRetryDelayMsMin = 1_000;
 /** Time for which denials do not cause a login, if the token could not look itself up when it was new. */
 export const unverifiableTokenKeepMs = 300_000;
 /** Default interval between reads of a trust bundle or a watched secret. */

@@ -160,7 +160,8 @@ export class ManagedCertificate {
     this.#identity = first;
     this.#polled = polled;
     const action = `renew the certificate from ${path}`;
-    this.#renewal = new RefreshLoop({ action, onError, run: (signal) => renewer.renew(signal) }, 0);
+    const { getRemainingMs } = renewer;
+    this.#renewal = new RefreshLoop({ action, onError, getRemainingMs, run: (signal) => renewer.renew(signal) }, 0);
     polled.wake(polled.intervalMs);
     polled.listeners.add(() => {
       renewer.updateBundle();

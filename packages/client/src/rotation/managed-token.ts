@@ -169,8 +169,14 @@ export class ManagedToken {
     void this.#renewal?.stop();
     if (token !== undefined && token.ttlSeconds > 0 && !this.#isClosed) {
       const task = { action: 'renew the token', onError: this.#login.onError, schedule: this.#schedule };
+      let expiresMs = performance.now() + token.ttlSeconds * 1_000;
+      const run = async (signal: AbortSignal): Promise<number> => {
+        const ttlMs = await this.#renew(token, signal);
+        expiresMs = performance.now() + ttlMs;
+        return pickRenewalDelayMs(ttlMs);
+      };
       this.#renewal = new RefreshLoop(
-        { ...task, run: (signal) => this.#renew(token, signal).then(pickRenewalDelayMs) },
+        { ...task, run, getRemainingMs: () => expiresMs - performance.now() },
         pickRenewalDelayMs(token.ttlSeconds * 1_000),
       );
     }

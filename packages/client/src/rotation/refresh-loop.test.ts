@@ -23,6 +23,19 @@ test('backs off to one attempt every 15 to 30 seconds, and reports each failure'
   await loop.stop();
 });
 
+test('retries sooner as its credential nears the expiry, and backs off after it', async () => {
+  const clock = new FakeClock();
+  const remainingSeconds: number[] = [];
+  let second = 0;
+  const run = (): Promise<number> => (remainingSeconds.push(120 - second), Promise.reject(new Error('no leader')));
+  const task = { action: 'renew', run, onError: () => undefined, schedule: clock.schedule };
+  const loop = new RefreshLoop({ ...task, getRemainingMs: () => (120 - second) * 1_000 }, 0);
+  for (; second < 240; second++) await clock.advance(1_000);
+  expect(remainingSeconds.filter((left) => left > 0 && left <= 10).length).toBeGreaterThan(3);
+  expect(remainingSeconds.filter((left) => left < -1).length).toBeLessThan(12);
+  await loop.stop();
+});
+
 test('runs once more after being woken during a run, and never after stop', async () => {
   const clock = new FakeClock();
   const finishers: ((delayMs: number) => void)[] = [];

@@ -5,7 +5,9 @@ import {
   renewalTtlFractionMin,
   retryDelayMsInitial,
   retryDelayMsMax,
+  retryLifetimeFractionMax,
   timerDelayMsMax,
+  urgentRetryDelayMsMin,
   misdatedRenewalDelayMs,
   wallClockCheckIntervalMs,
 } from './limits.ts';
@@ -31,6 +33,8 @@ interface RefreshTask extends BackgroundOptions {
   readonly action: string;
   /** Returns the delay before the next run, in milliseconds. `signal` aborts when the loop stops. */
   readonly run: (signal: AbortSignal) => Promise<number>;
+  /** Returns the remaining lifetime of the credential that the task renews, or 0 if there is none. It shortens the backoff. */
+  readonly getRemainingMs?: (() => number) | undefined;
   readonly schedule?: ScheduleTimer | undefined;
 }
 
@@ -100,7 +104,9 @@ export class RefreshLoop {
       // Reset the backoff if the task ran for a long time before it failed, as an event subscription does.
       const longestMs = performance.now() - startedMs > retryDelayMsMax ? retryDelayMsInitial : this.#retryDelayMs;
       this.#retryDelayMs = Math.min(longestMs * 2, retryDelayMsMax);
-      return pickBetween(longestMs / 2, longestMs);
+      const remainingMs = this.#task.getRemainingMs?.() ?? 0;
+      const urgentMs = Math.max(urgentRetryDelayMsMin, remainingMs * retryLifetimeFractionMax);
+      return (remainingMs > 0 ? Math.min(longestMs, urgentMs) : longestMs) * pickBetween(0.5, 1);
     }
   }
 }
