@@ -15,6 +15,8 @@ import {
 
 export interface FleetMessage {
   readonly start?: { readonly settings: FleetSettings; readonly logins: readonly AgentLogin[] };
+  /** Asks for `expired`, for which every agent inspects its files. */
+  readonly countsExpired?: boolean;
   /** The current version of the secret. */
   readonly secretVersion: number;
   /** The current trust bundle in PEM. */
@@ -32,7 +34,11 @@ export interface FleetCounts {
   readonly subscribed: number;
   readonly svids: number;
   readonly lapses: number;
+  /** SVIDs, tokens and files with a lease that have expired and are not replaced yet. */
+  readonly expired: number;
   readonly failures: number;
+  /** HTTP requests, including subscriptions. A batch counts as one. */
+  readonly httpRequests: number;
   readonly connectionsOpened: number;
   readonly connectionsOpen: number;
 }
@@ -42,6 +48,8 @@ answerParent([]);
 
 function answerParent(agents: SimulatedAgent[]): void {
   const connections = { connectionsOpened: 0, connectionsOpen: 0 };
+  let httpRequests = 0;
+  subscribe('http.client.request.start', () => (httpRequests += 1));
   subscribe('net.client.socket', (message) => {
     connections.connectionsOpened += 1;
     connections.connectionsOpen += 1;
@@ -53,6 +61,7 @@ function answerParent(agents: SimulatedAgent[]): void {
     process.send?.({
       ...count(agents, expected),
       ...connections,
+      httpRequests,
       error: errors[Math.floor(Math.random() * errors.length)],
     });
   });
@@ -79,9 +88,10 @@ async function startAgents(
 
 function count(
   agents: readonly SimulatedAgent[],
-  { secretVersion, bundle }: FleetMessage,
-): Omit<FleetCounts, `connections${string}`> {
+  { secretVersion, bundle, countsExpired = false }: FleetMessage,
+): Omit<FleetCounts, `connections${string}` | 'httpRequests'> {
   const records = agents.flatMap((agent) => agent.records);
+  const expiries = countsExpired ? agents.flatMap((agent) => agent.listExpiries()) : [];
   const sum = (read: (record: WorkloadRecord) => number | boolean): number =>
     records.reduce((total, record) => total + Number(read(record)), 0);
   return {
@@ -91,6 +101,7 @@ function count(
     subscribed: agents.reduce((total, { context }) => total + context.changes.connectedCount, 0),
     svids: sum((record) => record.svidCount),
     lapses: sum((record) => record.lapseCount),
+    expired: expiries.filter((expiresMs = Infinity) => expiresMs < Date.now()).length,
     failures: sum((record) => record.failureCount),
   };
 }

@@ -99,16 +99,21 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
     const before = await readCosts(cluster, fleet);
     const times = await run();
     const costs = subtractCosts(await readCosts(cluster, fleet), before);
+    const { connectionsOpen, expired } = await fleet.count({ countsExpired: true });
+    const perHost = (cost: string): number => roundToHundredths((costs[cost] ?? 0) / options.agents);
     const result = {
       ...times,
       ...costs,
-      requests_per_host: roundToHundredths((costs['requests'] ?? 0) / options.agents),
-      connections_open: (await fleet.count()).connectionsOpen,
+      http_requests_per_host: perHost('http_requests'),
+      items_per_host: perHost('items'),
+      connections_open: connectionsOpen,
+      expired_credentials: expired,
     };
     report(`${name}: ${JSON.stringify(result)}`);
     return { [name]: result };
   };
   await phases.prepare();
+  report(`the cluster is prepared after ${Math.round(performance.now() / 1_000)} s`);
   return {
     bench: 'fleet',
     ...options,
@@ -297,7 +302,7 @@ async function configureDatabase(root: Client, resources: AsyncDisposableStack):
 type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
 
 async function readCosts(cluster: TestCluster, fleet: FleetProcesses): Promise<Costs> {
-  const { failures, lapses, connectionsOpened } = await fleet.count();
+  const { failures, lapses, connectionsOpened, httpRequests } = await fleet.count();
   const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
   const costs = new Map<string, { readonly [name: string]: number }>();
   let commitIndex = 0;
@@ -307,7 +312,7 @@ async function readCosts(cluster: TestCluster, fleet: FleetProcesses): Promise<C
       metrics.reduce((total, [name, value]) => total + (name.startsWith(prefix) ? value : 0), 0);
     commitIndex = Math.max(commitIndex, sum('lockstep_raft_commit_index'));
     costs.set(node.name, {
-      requests: sum('lockstep_requests_total'),
+      items: sum('lockstep_requests_total'),
       audit_bytes: statSync(node.auditFile).size,
       shed_requests: sum('lockstep_requests_shed_total'),
       shed_connections: sum('lockstep_connections_shed_total'),
@@ -316,6 +321,7 @@ async function readCosts(cluster: TestCluster, fleet: FleetProcesses): Promise<C
     });
   }
   return costs.set('cluster', { log_entries: commitIndex }).set('agents', {
+    http_requests: httpRequests,
     connections_opened: connectionsOpened,
     agent_cpu_seconds: agentSeconds,
     agent_errors: failures,

@@ -25,9 +25,9 @@ export async function prepareTeam(node: TestNode): Promise<void> {
 
 /** Declares a group's services. Each reads `secret/fleet` and two secrets of its own, and the first has a database account. */
 export async function declareServices(root: Client, group: string): Promise<void> {
+  const secrets = listServices(group).flatMap((service) => [`${service}/api`, `${service}/key`]);
+  await Promise.all(secrets.map((value) => requestOrThrow(root, ['write', `secret/data/fleet/${value}`, { data: { value } }])));
   for (const [index, service] of listServices(group).entries()) {
-    for (const name of ['api', 'key'])
-      await requestOrThrow(root, ['write', `secret/data/fleet/${service}/${name}`, { data: { value: name } }]);
     const env = {
       COMMON: 'secret/fleet',
       API: `secret/fleet/${service}/api`,

@@ -35,7 +35,11 @@ export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin,
   // services are ready, the report is computed again only after a log line.
   const listReports = agent.listServiceReports.bind(agent);
   agent.listServiceReports = () => (reports = reports?.every(({ ready }) => ready) === true ? reports : listReports());
-  return { context, records: [hostRecord, ...records.values()] };
+  const listExpiries: SimulatedAgent['listExpiries'] = () => {
+    const status = agent.status();
+    return [status, ...status.workloads].flatMap(({ items }) => items.map(({ expiresMs }) => expiresMs));
+  };
+  return { context, records: [hostRecord, ...records.values()], listExpiries };
 }
 
 function writeConfig(folder: string, { name, roleId, secretId, services = [] }: AgentLogin): AgentConfig {

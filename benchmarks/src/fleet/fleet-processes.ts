@@ -18,6 +18,7 @@ export class FleetProcesses {
   readonly children: readonly ChildProcess[];
 
   readonly #report: (line: string) => void;
+  readonly #exited = new AbortController();
   #sampleError: string | undefined;
 
   constructor(count: number, report: (line: string) => void) {
@@ -26,15 +27,17 @@ export class FleetProcesses {
     // An agent's files are in memory, as in /run. On a disk, their fsync calls would delay those of the nodes.
     const env = { ...process.env, ...(existsSync('/dev/shm') && { TMPDIR: '/dev/shm' }) };
     this.children = Array.from({ length: count }, () => fork(program, { execArgv: [...nodeJsArguments], env }));
+    for (const child of this.children)
+      child.once('exit', () => this.#exited.abort(new Error('a process of agents has exited; raise --processes')));
   }
 
   /** Starts all agents as fast as the processes can. */
   async start(settings: FleetSettings, logins: readonly AgentLogin[]): Promise<void> {
-    await this.#ask((index) => ({ settings, logins: logins.filter((_, at) => at % this.children.length === index) }));
+    await this.#ask((index) => ({ start: { settings, logins: logins.filter((_, at) => at % this.children.length === index) } }));
   }
 
-  async count(): Promise<FleetCounts> {
-    const answers = await this.#ask(() => undefined);
+  async count({ countsExpired = false } = {}): Promise<FleetCounts> {
+    const answers = await this.#ask(() => ({ countsExpired }));
     const sum = (name: keyof FleetCounts): number => answers.reduce((total, counts) => total + counts[name], 0);
     return {
       certified: sum('certified'),
@@ -43,7 +46,9 @@ export class FleetProcesses {
       subscribed: sum('subscribed'),
       svids: sum('svids'),
       lapses: sum('lapses'),
+      expired: sum('expired'),
       failures: sum('failures'),
+      httpRequests: sum('httpRequests'),
       connectionsOpened: sum('connectionsOpened'),
       connectionsOpen: sum('connectionsOpen'),
     };
@@ -79,11 +84,12 @@ export class FleetProcesses {
     for (const child of this.children) child.kill();
   }
 
-  #ask(getStart: (index: number) => FleetMessage['start']): Promise<readonly FleetCounts[]> {
+  #ask(getMessage: (index: number) => Partial<FleetMessage>): Promise<readonly FleetCounts[]> {
     return Promise.all(
       this.children.map(async (child, index) => {
-        child.send({ ...this.expected, start: getStart(index) });
-        const [counts] = await once(child, 'message', { signal: AbortSignal.timeout(waitMsMax) });
+        child.send({ ...this.expected, ...getMessage(index) });
+        const signal = AbortSignal.any([this.#exited.signal, AbortSignal.timeout(waitMsMax)]);
+        const [counts] = await once(child, 'message', { signal });
         this.#sampleError = counts.error;
         return counts;
       }),

@@ -42,6 +42,8 @@ export interface WorkloadRecord {
 export interface SimulatedAgent {
   readonly context: AgentContext;
   readonly records: readonly WorkloadRecord[];
+  /** Returns the expiry of each SVID, lease and token of the workloads, in milliseconds since the Unix epoch. */
+  readonly listExpiries: () => readonly (number | undefined)[];
 }
 
 const secretSource = { kind: 'secret', path: 'secret/fleet' } as const;
@@ -53,10 +55,15 @@ export function startSimulatedAgent(settings: FleetSettings, { name, roleId, sec
   const context = openAgentContext({ connection, now: Date.now, log: () => undefined, hostName: name });
   const login = { method: 'approle', roleId: () => roleId, secretId: () => secretId } as const;
   const host = openSession(context.client, { connection, login, onError: () => undefined });
-  const records = Array.from({ length: settings.workloads }, (_, index) =>
+  const workloads = Array.from({ length: settings.workloads }, (_, index) =>
     startWorkload(context, buildOptions(host, index, settings)),
   );
-  return { context, records };
+  const expiring = [{ kind: 'svid' }, { kind: 'token' }, accountSource] as const;
+  return {
+    context,
+    records: workloads.map(({ record }) => record),
+    listExpiries: () => workloads.flatMap(({ credentials }) => expiring.map((one) => credentials.getValue(one)?.expiresMs)),
+  };
 }
 
 function buildOptions(host: HostSession, index: number, { readers, leases }: FleetSettings): WorkloadOptions {
@@ -100,7 +107,7 @@ export function recordSvid(
   record.bundle = bundle;
 }
 
-function startWorkload(context: AgentContext, options: WorkloadOptions): WorkloadRecord {
+function startWorkload(context: AgentContext, options: WorkloadOptions): { readonly record: WorkloadRecord; readonly credentials: WorkloadCredentials } {
   const record = createRecord();
   const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
     runStep: context.steps.createRunner(),
@@ -119,5 +126,5 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
       recordSvid(record, identity, requireStringField(fields, 'trust_bundle'));
     },
   });
-  return record;
+  return { record, credentials };
 }
