@@ -14,7 +14,13 @@ test.each([
   ['enrolled hosts', { hosts: '2', groups: '2' }],
   ['agents without services', { agents: '2' }],
 ])('counts the work of %s', async (_, values) => {
-  const counts = { items: positive, http_requests: positive, connections_opened: positive, log_entries: positive, audit_bytes: positive };
+  const counts = {
+    items: positive,
+    http_requests: positive,
+    connections_opened: positive,
+    log_entries: positive,
+    audit_bytes: positive,
+  };
   expect(await run(values)).toMatchObject({
     cold_start: { ...counts, items_per_host: positive, connections_open: positive },
     taint: { reporters: 2, expired_svids: 0, expired_credentials: 0 },

@@ -26,7 +26,9 @@ export async function prepareTeam(node: TestNode): Promise<void> {
 /** Declares a group's services. Each reads `secret/fleet` and two secrets of its own, and the first has a database account. */
 export async function declareServices(root: Client, group: string): Promise<void> {
   const secrets = listServices(group).flatMap((service) => [`${service}/api`, `${service}/key`]);
-  await Promise.all(secrets.map((value) => requestOrThrow(root, ['write', `secret/data/fleet/${value}`, { data: { value } }])));
+  await Promise.all(
+    secrets.map((value) => requestOrThrow(root, ['write', `secret/data/fleet/${value}`, { data: { value } }])),
+  );
   for (const [index, service] of listServices(group).entries()) {
     const env = {
       COMMON: 'secret/fleet',

@@ -33,7 +33,9 @@ export class FleetProcesses {
 
   /** Starts all agents as fast as the processes can. */
   async start(settings: FleetSettings, logins: readonly AgentLogin[]): Promise<void> {
-    await this.#ask((index) => ({ start: { settings, logins: logins.filter((_, at) => at % this.children.length === index) } }));
+    await this.#ask((index) => ({
+      start: { settings, logins: logins.filter((_, at) => at % this.children.length === index) },
+    }));
   }
 
   async count({ countsExpired = false } = {}): Promise<FleetCounts> {

@@ -62,7 +62,8 @@ export function startSimulatedAgent(settings: FleetSettings, { name, roleId, sec
   return {
     context,
     records: workloads.map(({ record }) => record),
-    listExpiries: () => workloads.flatMap(({ credentials }) => expiring.map((one) => credentials.getValue(one)?.expiresMs)),
+    listExpiries: () =>
+      workloads.flatMap(({ credentials }) => expiring.map((one) => credentials.getValue(one)?.expiresMs)),
   };
 }
 
@@ -107,7 +108,10 @@ export function recordSvid(
   record.bundle = bundle;
 }
 
-function startWorkload(context: AgentContext, options: WorkloadOptions): { readonly record: WorkloadRecord; readonly credentials: WorkloadCredentials } {
+function startWorkload(
+  context: AgentContext,
+  options: WorkloadOptions,
+): { readonly record: WorkloadRecord; readonly credentials: WorkloadCredentials } {
   const record = createRecord();
   const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
     runStep: context.steps.createRunner(),

@@ -11,6 +11,8 @@ export interface BatchProtocol<Request, Result> {
   /** Returns an upper bound of the request's bytes in a batch, or undefined if it must be sent by itself. */
   readonly measure: (request: Request) => number | undefined;
   readonly sendAlone: (request: Request) => Promise<Result>;
+  /** Returns true if the request may wait for an external system. Its silence then does not suggest a busy node. */
+  readonly isExternal?: (request: Request) => boolean;
   /**
    * Sends a batch. Returns the result of the requests that got none of their own, or `unsupported` if the server has refused the
    * batch without starting any.
@@ -110,12 +112,14 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       this.#isBusy = false;
       this.#schedule();
     };
-    let timer = setTimeout(release, batchSilenceMs);
+    const calls = this.#takeCalls();
+    const isExternal = calls.every(({ request }) => this.#protocol.isExternal?.(request) === true);
+    let timer = setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
     const onProgress = (): void => {
       clearTimeout(timer);
       timer = setTimeout(release, batchStallMs);
     };
-    void this.#dispatch(this.#takeCalls(), onProgress).then(release);
+    void this.#dispatch(calls, onProgress).then(release);
   }
 
   #takeCalls(): readonly Call<Request, Result>[] {

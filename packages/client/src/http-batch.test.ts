@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Server } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Client, ClientOptions, Outcome } from './client.ts';
+import { combineHttpRequests } from './http-batch.ts';
 import { openHttpClient } from './http-client.ts';
 
 interface Item {
@@ -149,4 +150,17 @@ test('with a delay, keeps to one connection unless a batch stalls', async () => 
   expect(seen.connections).toBe(2);
   stop.abort();
   await slow;
+});
+
+test('sends the next batch after 250 ms if a lone request about a lease hangs', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const sent: string[] = [];
+  const send = combineHttpRequests(({ target }) => (sent.push(target), new Promise(() => undefined)), 'node', 1);
+  const request = { method: 'GET', headers: { 'Idempotency-Key': 'a' }, body: undefined, timeoutMs: 10_000 };
+  void send({ ...request, target: '/v1/database/creds/a' });
+  await vi.advanceTimersByTimeAsync(10);
+  void send({ ...request, target: '/v1/secret/a' });
+  await vi.advanceTimersByTimeAsync(250);
+  expect(sent).toEqual(['/v1/database/creds/a', '/v1/secret/a']);
 });

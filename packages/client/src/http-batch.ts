@@ -22,6 +22,7 @@ export function combineHttpRequests(
   const combiner = new CallCombiner<HttpRequest, HttpRequestResult>(
     {
       measure,
+      isExternal: isAboutLease,
       sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
       sendBatch: (batch) => sendBatch(send, batch),
       fail: (reason, isSent) =>
@@ -41,6 +42,11 @@ function measure(request: HttpRequest): number | undefined {
   if (!isBatchablePath(target.slice('/v1/'.length))) return undefined;
   const bytes = Buffer.byteLength(JSON.stringify(toItem(request))) + 1;
   return bytes > batchItemBytesMax ? undefined : bytes;
+}
+
+/** A read has an idempotency key if it may create a lease. */
+function isAboutLease({ method, target, headers }: HttpRequest): boolean {
+  return target.startsWith('/v1/sys/leases/') || (method === 'GET' && 'Idempotency-Key' in headers);
 }
 
 function toItem(request: HttpRequest): object {

@@ -456,11 +456,6 @@ export interface Route<Fact> extends RouteDeclaration {
    */
   readonly isPriority: boolean;
   /**
-   * True if clients call the route to replace a short-lived credential. An overloaded node serves it before ordinary requests, to
-   * callers with a valid token. Unlike a priority request, it is dropped if its client has disconnected.
-   */
-  readonly isRenewal: boolean;
-  /**
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */
   readonly isPathHint: boolean;
@@ -523,7 +518,6 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     takesBody: definition.takesBody ?? false,
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
     isPriority: definition.isPriority ?? false,
-    isRenewal: definition.isRenewal ?? false,
     isPathHint: definition.isPathHint ?? false,
     lockExemption: definition.lockExemption,
     exposes: definition.exposes ?? exposes,

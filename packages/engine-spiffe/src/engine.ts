@@ -73,7 +73,7 @@ const routes: readonly Route<SpiffeFact>[] = [
   route.reviewed({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
   route.harmless({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: roleNameFields, handle: readRole }),
   route.reviewed({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: roleNameFields, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
-  route({ operation: 'write', path: 'role/:name/mintx509', ...issuesSvid('x509-svid'), summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, isRenewal: true, handle: mintX509 }),
+  route({ operation: 'write', path: 'role/:name/mintx509', ...issuesSvid('x509-svid'), summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, handle: mintX509 }),
   route({ operation: 'write', path: 'role/:name/mintjwt', ...issuesSvid('jwt-svid'), summary: 'Mint a JWT-SVID', fields: mintJwtFields, allowedWhenDiskFull: true, handle: mintJwt }),
   route.harmless({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
   route.harmless({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),

@@ -21,7 +21,7 @@ export async function startServiceCluster(): Promise<SecretsCluster> {
     path "pki/+/web" { capabilities = ["update"] }`;
   await enablePki(cluster, 'pki');
   await cluster.write('sys/mounts/spiffe', { type: 'spiffe' });
-  await cluster.write('spiffe/config', { trust_domain: 'example.org' });
+  await cluster.write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
   await cluster.write('sys/auth/spiffe', { type: 'spiffe' });
   await cluster.write('auth/spiffe/config', {
     trust_domain: 'example.org',

@@ -56,7 +56,9 @@ function overload(onShed: () => Promise<void>): Promise<readonly string[]> {
 test('sheds the excess writes of one token with 503, stores none of them, and serves others', async () => {
   const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const token: string = JSON.parse(created.text).auth.client_token;
-  const public_key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ type: 'spki', format: 'pem' }).toString();
+  const public_key = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    .publicKey.export({ type: 'spki', format: 'pem' })
+    .toString();
   const heads = await overload(async () => {
     const others = await Promise.all([
       node.call('GET', 'auth/token/lookup-self', { token }),

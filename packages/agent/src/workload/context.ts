@@ -11,7 +11,7 @@ import { ChangeFeeds } from '../changes/change-feed.ts';
 import { SharedMounts } from '../sources/shared-mounts.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
-import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 import { StepQueue } from './step-queue.ts';
 import { openSavedEpochs } from './saved-epochs.ts';
 
@@ -53,7 +53,7 @@ export interface AgentContext extends AgentContextOptions {
 export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
   const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
-  const client = openHttpClient({ connectBackoffMsMax, ...connection });
+  const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...connection });
   const steps = new StepQueue();
   return {
     ...options,

@@ -1,19 +1,18 @@
 import type { Outcome } from '@lockstep/client/client';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { requestQueueWaitMsMax, requestsPerMountMax } from './limits.ts';
+import { leaseRequestsPerMountMax, requestQueueWaitMsMax, requestsPerMountMax } from './limits.ts';
 import type { Requester } from './options.ts';
 
 /**
- * Limits the requests in flight, so that a hundred workloads share a few connections. Each mount has its own limit, so a database
- * that hangs delays no certificate. Tokens take turns, so a workload with many files cannot starve the others.
+ * Limits the requests in flight, which the client combines into batches. Each mount has its own limits, so a database that hangs
+ * delays no certificate. Renewals wait behind no other request. Tokens take turns, so a workload with many files cannot starve the others.
  */
 export function limitRequests(client: Requester): Requester {
-  const limits = { inFlightMax: requestsPerMountMax, queueTimeoutMs: requestQueueWaitMsMax };
   const queues = new Map<string, ConcurrencyLimiter>();
   return {
     request: async (operation, path, data, options) => {
-      const key = getQueueKey(path, data?.['lease_id']);
-      const queue = queues.get(key) ?? new ConcurrencyLimiter(limits);
+      const { key, inFlightMax } = selectQueue(path, data?.['lease_id'], options?.idempotencyKey !== undefined);
+      const queue = queues.get(key) ?? new ConcurrencyLimiter({ inFlightMax, queueTimeoutMs: requestQueueWaitMsMax });
       queues.set(key, queue);
       const send = (): Promise<Outcome> => client.request(operation, path, data, options);
       try {
@@ -27,12 +26,23 @@ export function limitRequests(client: Requester): Requester {
 }
 
 /**
- * Returns the first segment of the path. A request about a lease counts toward the lease's mount. JWT-SVIDs have a queue of their
- * own, so that neither logins nor the workloads' requests delay an X.509-SVID.
+ * Selects a queue by the first segment of the path. A request about a lease counts toward the lease's mount.
+ *
+ * @param mayCreateLease - The agent gives an idempotency key only to such requests.
  */
-function getQueueKey(path: string, leaseId: unknown): string {
-  const [mount] = (typeof leaseId === 'string' ? leaseId : path.replace(/^sys\/leases\/revoke\//, '')).split('/');
-  return path.endsWith('/mintjwt') ? `${mount}/ for JWT-SVIDs` : `${mount}/`;
+function selectQueue(
+  path: string,
+  leaseId: unknown,
+  mayCreateLease: boolean,
+): { readonly key: string; readonly inFlightMax: number } {
+  const target = typeof leaseId === 'string' ? leaseId : path.replace(/^sys\/leases\/revoke\//, '');
+  const [mount] = target.split('/');
+  if (mayCreateLease || target !== path) {
+    const purpose = path === 'sys/leases/renew' ? 'lease renewals' : 'leases';
+    return { key: `${mount}/ for ${purpose}`, inFlightMax: leaseRequestsPerMountMax };
+  }
+  const isRenewal = path.endsWith('/mintx509') || path === 'auth/token/renew-self';
+  return { key: isRenewal ? `${mount}/ for renewals` : `${mount}/`, inFlightMax: requestsPerMountMax };
 }
 
 function buildBusyOutcome(key: string): Outcome {

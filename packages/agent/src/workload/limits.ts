@@ -20,8 +20,12 @@ export const reloadTimeoutMs = 100_000;
 export const svidBatchDelayMs = 10;
 /** The SPIFFE engine's maximum batch. */
 export const svidBatchSizeMax = 100;
-/** Maximum requests in flight to one mount. Each needs a connection. */
-export const requestsPerMountMax = 4;
+/** Time for which the agent collects requests for one batch. Workloads that were answered together then continue together. */
+export const batchDelayMs = 10;
+/** Maximum requests in flight to one mount. They fit into one batch, and suffice for ten services with three secrets each. */
+export const requestsPerMountMax = 32;
+/** The same limit for requests about leases. They wait for a database, and each that hangs can hold a connection. */
+export const leaseRequestsPerMountMax = 4;
 /** Time that a request waits for its turn before it fails and is retried. */
 export const requestQueueWaitMsMax = 10_000;
 /** Maximum size of all files of a workload. A pod's author chooses its files, and a template can repeat a large secret. */

@@ -44,7 +44,11 @@ export function classifyRequest(
     // The pipeline reports the error, such as an unknown namespace.
     if (!(error instanceof LockstepError)) throw error;
   }
-  return { kind: isPriority ? 'priority' : 'ordinary', isProtected: false, shareKeys: ['unauthenticated', getNetworkPrefix(request)] };
+  return {
+    kind: isPriority ? 'priority' : 'ordinary',
+    isProtected: false,
+    shareKeys: ['unauthenticated', getNetworkPrefix(request)],
+  };
 }
 
 function classifyRoute(runtime: Runtime, request: ApiRequest): RequestClass['kind'] {
@@ -52,7 +56,8 @@ function classifyRoute(runtime: Runtime, request: ApiRequest): RequestClass['kin
   const mount = resolveMount(runtime, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   if (found?.kind !== 'found') return 'ordinary';
-  const { isPriority, isRenewal } = found.match.route;
+  const { isPriority, exposes } = found.match.route;
   if (isPriority) return 'priority';
-  return isRenewal ? 'renewal' : 'ordinary';
+  // An SVID is renewed by minting another. It expires within minutes or hours, and its holder then stops working.
+  return exposes?.kind === 'x509-svid' ? 'renewal' : 'ordinary';
 }

@@ -29,7 +29,8 @@ class Simulation {
     const isProtected = shareKeys[0] === 'renewal';
     for (let sent = 0; sent < count; sent++) {
       const slot = this.queue.tryStart();
-      if (slot === undefined) this.queue.add({ shareKeys, isProtected, isAbandoned: () => client === 'gone', start, drop });
+      if (slot === undefined)
+        this.queue.add({ shareKeys, isProtected, isAbandoned: () => client === 'gone', start, drop });
       else start(slot);
     }
   }
