@@ -29,6 +29,8 @@ beforeAll(async () => {
   await declareService(node, 'orders', { env: valid.env });
   const server = createServer((received, response) => {
     const { url, method, headers } = received;
+    // The agent then sends single requests, among which the server finds the definition.
+    if (url === '/v1/sys/batch') return void response.writeHead(404).end();
     if (url === '/v1/sys/services/orders')
       return void response
         .setHeader('content-type', 'application/json')

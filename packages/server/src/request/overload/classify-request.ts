@@ -59,5 +59,5 @@ function classifyRoute(runtime: Runtime, request: ApiRequest): RequestClass['kin
   const { isPriority, exposes } = found.match.route;
   if (isPriority) return 'priority';
   // An SVID is renewed by minting another. It expires within minutes or hours, and its holder then stops working.
-  return exposes?.kind === 'x509-svid' ? 'renewal' : 'ordinary';
+  return typeof exposes === 'object' && exposes.kind === 'x509-svid' ? 'renewal' : 'ordinary';
 }
