@@ -1,6 +1,6 @@
 // The client's side of `POST /v1/sys/batch`.
 import type { IncomingMessage } from 'node:http';
-import { CallCombiner, isBatchablePath, type OutgoingBatch } from './call-combiner.ts';
+import { CallCombiner, type OutgoingBatch } from './call-combiner.ts';
 import {
   formatTimeout,
   type HttpRequest,
@@ -21,25 +21,26 @@ export function combineHttpRequests(
 ): (request: HttpRequest) => Promise<HttpRequestResult> {
   const combiner = new CallCombiner<HttpRequest, HttpRequestResult>(
     {
+      address,
       measure,
       isExternal: isAboutLease,
       sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
       sendBatch: (batch) => sendBatch(send, batch),
-      fail: (reason, isSent) =>
-        isSent
-          ? { kind: 'lost', message: `no response from ${address}: ${reason}` }
-          : { kind: 'not-sent', message: `cannot connect to ${address}: ${reason}` },
+      fail: (message, isSent) => ({ kind: isSent ? 'lost' : 'not-sent', message }),
     },
     delayMs,
   );
   return (request) => combiner.send(request);
 }
 
+/** Streams, and the routes that work on a sealed Vault, which answers a batch with 503. */
+const unbatchedTargets = /^\/v1\/+sys\/(?:batch|monitor|storage\/raft\/|health|init|leader|seal-status|unseal)/;
+
 function measure(request: HttpRequest): number | undefined {
   const { body = '', target } = request;
   if (typeof body !== 'string' || body.length > batchItemBytesMax || request.responseBytesMax !== undefined)
     return undefined;
-  if (!isBatchablePath(target.slice('/v1/'.length))) return undefined;
+  if (unbatchedTargets.test(target)) return undefined;
   const bytes = Buffer.byteLength(JSON.stringify(toItem(request))) + 1;
   return bytes > batchItemBytesMax ? undefined : bytes;
 }
@@ -71,8 +72,8 @@ async function sendBatch(send: Send, batch: Batch): Promise<HttpRequestResult | 
         ? readResults(response, batch, end)
         : readResponseBody(response, end),
   });
-  // A 5xx status may come from a proxy that has passed the batch on. It applies to each request, as does a rate limit.
-  if (result.kind !== 'response' || result.status >= 500 || result.status === 429) return result;
+  // A proxy that has passed the batch on may return 408, 409 or 5xx. These apply to each request, as does a rate limit.
+  if (result.kind !== 'response' || result.status >= 500 || [408, 409, 429].includes(result.status)) return result;
   return result.status >= 300 ? 'unsupported' : { kind: 'lost', message: 'the response to a batch has no results' };
 }
 
