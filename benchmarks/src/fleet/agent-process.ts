@@ -49,7 +49,7 @@ answerParent([]);
 function answerParent(agents: SimulatedAgent[]): void {
   const connections = { connectionsOpened: 0, connectionsOpen: 0 };
   let httpRequests = 0;
-  subscribe('http.client.request.start', () => (httpRequests += 1));
+  subscribe('http.client.request.created', () => (httpRequests += 1));
   subscribe('net.client.socket', (message) => {
     connections.connectionsOpened += 1;
     connections.connectionsOpen += 1;

@@ -116,11 +116,14 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       this.#schedule();
     };
     const calls = this.#takeCalls();
-    const isExternal = calls.every(({ request }) => this.#protocol.isExternal?.(request) === true);
-    let timer = setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
+    const startTimer = (): NodeJS.Timeout => {
+      const isExternal = calls.filter(isUnsettled).every(({ request }) => this.#protocol.isExternal?.(request) === true);
+      return setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
+    };
+    let timer = startTimer();
     const onProgress = (): void => {
       clearTimeout(timer);
-      timer = setTimeout(release, batchStallMs);
+      timer = startTimer();
     };
     void this.#dispatch(calls, onProgress).then(release);
   }
@@ -176,7 +179,6 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
         return sent.map(withRemainingTime);
       },
       onResult: (index, own) => {
-        onProgress();
         if (++resultCount === sent?.length) {
           // Let the response end first, so that the caller finds the connection free.
           last = () => sent?.[index]?.settle(own);
@@ -184,6 +186,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
           return;
         }
         sent?.[index]?.settle(own);
+        onProgress();
         abandonIfUnwanted();
       },
     });

@@ -240,8 +240,7 @@ export interface ClientOptions {
    * its own token, deadline, retries and outcome. `false` turns batches off.
    *
    * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that it needs one
-   * connection. The next batch also starts if the last has returned no further result for 250 ms, or none at all for 2 seconds.
-   * A batch that has only requests about leases gets 250 ms for its first result too.
+   * connection. The next batch also starts if the last has returned no result for 2 seconds, or for 250 ms if only HTTP requests about leases remain.
    */
   readonly batch?: false | { readonly delayMs: number };
 }

@@ -24,9 +24,9 @@ export const batchItemsMax = 128;
 export const batchBytesMax: number = 63 * 1024;
 /** Largest request that is combined with others. A larger one gains little, and would fill a batch. */
 export const batchItemBytesMax: number = 16 * 1024;
-/** Time without a further result after which a batch no longer delays the next. Its remaining requests are slow. */
+/** Time without a result after which a batch no longer delays the next, if its remaining requests wait for an external system. */
 export const batchStallMs = 250;
-/** The same time for a batch that has returned nothing. It is longer, so that a busy node gets no more connections. */
+/** The same time for other requests. It is longer, so that a busy node gets no more connections. */
 export const batchSilenceMs = 2_000;
 /** Time for which a client sends single requests to an address that refused a batch. The server may then have been replaced. */
 export const batchRetryDelayMs: number = 10 * 60_000;

@@ -31,7 +31,7 @@ it.each([
   const send = createReportSender({
     request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
   });
-  for (; second < 60; second++) {
+  for (; second < 120; second++) {
     const services = [1, 2, readySecond].map((at) => ({ name: `${at}`, version: 1, ready: second >= at, error: '' }));
     await send({ agent_version: '1', services }, second * 1_000, new AbortController().signal);
   }

@@ -188,6 +188,8 @@ class RunningService implements Workload {
     const running = this.#running;
     const isKnown = running !== undefined && isDeepStrictEqual(state, running.state);
     const content = isKnown ? running.content : await this.#context.steps.createRunner()(() => this.#parse(state));
+    // Services that start together continue together, so that each of their steps is one batch.
+    if (running === undefined) await this.#context.steps.waitForRound();
     signal.throwIfAborted();
     if (running !== undefined && isDeepStrictEqual(content, running.content)) this.#running = { ...running, state };
     else {

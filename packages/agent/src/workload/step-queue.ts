@@ -12,11 +12,17 @@ export type RunStep = <Result>(step: () => Result) => Promise<Result>;
 export class StepQueue {
   readonly #queue = new ConcurrencyLimiter({ inFlightMax: 1 });
   #resumeAtMs = 0;
+  #round: Promise<unknown> | undefined;
 
   /** Returns the function that runs the steps of a new owner. */
   createRunner(): RunStep {
     const key = Symbol();
     return (step) => this.#queue.run(() => this.#run(step), { key });
+  }
+
+  /** Resolves when each owner that is waiting has had a turn. Concurrent callers resume together. */
+  async waitForRound(): Promise<void> {
+    await (this.#round ??= this.createRunner()(() => (this.#round = undefined)));
   }
 
   async #run<Result>(step: () => Result): Promise<Result> {
