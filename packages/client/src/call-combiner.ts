@@ -12,6 +12,8 @@ export interface BatchProtocol<Request, Result> {
   /** Returns an upper bound of the request's bytes in a batch, or undefined if it must be sent by itself. */
   readonly measure: (request: Request) => number | undefined;
   readonly sendAlone: (request: Request) => Promise<Result>;
+  /** Returns true if the request may wait for an external system. Its silence then does not suggest a busy node. */
+  readonly isExternal?: (request: Request) => boolean;
   /**
    * Sends a batch. Returns the result of the requests that got none of their own, or `unsupported` if the server has refused the
    * batch without starting any.
@@ -113,12 +115,17 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       this.#isBusy = false;
       this.#schedule();
     };
-    let timer = setTimeout(release, batchSilenceMs);
+    const calls = this.#takeCalls();
+    const startTimer = (): NodeJS.Timeout => {
+      const isExternal = calls.filter(isUnsettled).every(({ request }) => this.#protocol.isExternal?.(request) === true);
+      return setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
+    };
+    let timer = startTimer();
     const onProgress = (): void => {
       clearTimeout(timer);
-      timer = setTimeout(release, batchStallMs);
+      timer = startTimer();
     };
-    void this.#dispatch(this.#takeCalls(), onProgress).then(release);
+    void this.#dispatch(calls, onProgress).then(release);
   }
 
   #takeCalls(): readonly Call<Request, Result>[] {
@@ -172,7 +179,6 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
         return sent.map(withRemainingTime);
       },
       onResult: (index, own) => {
-        onProgress();
         if (++resultCount === sent?.length) {
           // Let the response end first, so that the caller finds the connection free.
           last = () => sent?.[index]?.settle(own);
@@ -180,6 +186,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
           return;
         }
         sent?.[index]?.settle(own);
+        onProgress();
         abandonIfUnwanted();
       },
     });

@@ -23,6 +23,7 @@ export function combineHttpRequests(
     {
       address,
       measure,
+      isExternal: isAboutLease,
       sendAlone: async (request) => await send({ ...request, headers: updateTimeout(request) }),
       sendBatch: (batch) => sendBatch(send, batch),
       fail: (message, isSent) => ({ kind: isSent ? 'lost' : 'not-sent', message }),
@@ -42,6 +43,11 @@ function measure(request: HttpRequest): number | undefined {
   if (unbatchedTargets.test(target)) return undefined;
   const bytes = Buffer.byteLength(JSON.stringify(toItem(request))) + 1;
   return bytes > batchItemBytesMax ? undefined : bytes;
+}
+
+/** A read has an idempotency key if it may create a lease. */
+function isAboutLease({ method, target, headers }: HttpRequest): boolean {
+  return target.startsWith('/v1/sys/leases/') || (method === 'GET' && 'Idempotency-Key' in headers);
 }
 
 function toItem(request: HttpRequest): object {

@@ -54,6 +54,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly pollIntervalMs?: number | undefined;
   /** The number of folders that share the limit of secrets. Defaults to 1. */
   readonly folderCount?: number | undefined;
+  /** Replaces the lookup of the mount. */
+  readonly locate?: typeof locateSecret | undefined;
   /** The result of `save`. Its lease is used if it is still valid and the client has the same token. */
   readonly saved?: Secret | undefined;
   /** Cancels `openSource`, except while a lease may be created. */
@@ -197,7 +199,8 @@ export class Source {
     if (onChange === undefined && !isLeased) return;
     const action = isLeased ? `renew the lease from ${path}` : `read ${path}`;
     const run = (stopped: AbortSignal): Promise<number> => this.#refreshAndNotify(stopped);
-    const loop = new RefreshLoop({ action, onError, schedule, run }, this.#tokenSignal?.aborted === true ? 0 : delayMs);
+    const task = { action, onError, schedule, run, getRemainingMs: () => (this.expiresAtMs ?? 0) - now() };
+    const loop = new RefreshLoop(task, this.#tokenSignal?.aborted === true ? 0 : delayMs);
     const stopWatching =
       (isLeased ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ?? (() => undefined);
     this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
@@ -324,7 +327,7 @@ export class Source {
 
   async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {
     const { path, now, folderCount, pollIntervalMs = pollIntervalMsDefault } = this.#options;
-    const location = this.#location ?? (await locateSecret(this.#client, path, signal));
+    const location = this.#location ?? (await (this.#options.locate ?? locateSecret)(this.#client, path, signal));
     signal?.throwIfAborted();
     const sentAtMs = now();
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.

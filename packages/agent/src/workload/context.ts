@@ -9,9 +9,10 @@ import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
 import { Revalidators } from '../changes/revalidator.ts';
+import { SharedMounts } from '../sources/shared-mounts.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
-import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 import { StepQueue } from './step-queue.ts';
 import { openSavedEpochs } from './saved-epochs.ts';
 
@@ -31,13 +32,14 @@ export interface AgentContextOptions {
   readonly enrollment?: string | undefined;
 }
 
-/** What the workloads of one agent share: connections, subscriptions, trust bundles and batches of SVID requests. */
+/** What the workloads of one agent share: connections, subscriptions, trust bundles, lookups of mounts and batches of SVID requests. */
 export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;
   readonly refreshIntervalMs: number;
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
+  readonly mounts: SharedMounts;
   /** Admits the generation of RSA keys. */
   readonly keyQueue: ConcurrencyLimiter;
   readonly steps: StepQueue;
@@ -53,7 +55,7 @@ export interface AgentContext extends AgentContextOptions {
 export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
   const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
-  const client = openHttpClient({ connectBackoffMsMax, ...connection });
+  const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...connection });
   const steps = new StepQueue();
   return {
     ...options,
@@ -62,6 +64,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(steps),
+    mounts: new SharedMounts(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
     hostName: options.hostName ?? hostname(),

@@ -2,7 +2,13 @@ import type { JsonObject } from '@lockstep/client/client';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
 import type { OpenHold } from '../changes/revalidator.ts';
-import { openSource, type Source, type SourceClient, type WatchChanges } from '../sources/source.ts';
+import {
+  openSource,
+  type Source,
+  type SourceClient,
+  type SourceOptions,
+  type WatchChanges,
+} from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 
@@ -39,11 +45,12 @@ export class SavedSecret {
     this.#options = options;
     this.#state = options.saved;
     const { client, path, health } = options;
-    const run = async (signal: AbortSignal): Promise<number> => {
+    const open = (signal: AbortSignal, locate?: SourceOptions['locate']): Promise<Source> => {
       const saved = this.#state?.lease?.saved;
-      this.#source ??= await openSource(client, {
+      return openSource(client, {
         path,
         signal,
+        locate,
         now: context.now,
         folderCount: options.folderCount,
         changes: options.changes,
@@ -56,6 +63,10 @@ export class SavedSecret {
         onExpiryChange: (source) => this.#copyState(source),
         onRefresh: () => this.#update(),
       });
+    };
+    const run = async (signal: AbortSignal): Promise<number> => {
+      // With a shared lookup, each retry that fails would read twice.
+      this.#source ??= await (health.hasResult ? open(signal) : context.mounts.open((locate) => open(signal, locate)));
       this.#update();
       return Infinity;
     };
