@@ -1,11 +1,13 @@
 // A thief can obtain a credential in one namespace, and log in with it elsewhere without a link.
-import { generateKeyPairSync } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { STSClient } from '@aws-sdk/client-sts';
 import { signAwsLogin } from '@lockstep/client';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { createGap } from '@lockstep/server/apply/inventory/coverage';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
@@ -43,7 +45,7 @@ async function trustKey(mount: string, team: Client): Promise<void> {
 }
 
 /** Creates a tenant whose entity `admin` signs a JWT with a transit key. */
-async function signInTenant(name: string): Promise<{ team: Client; thief: Client; jwt: string }> {
+async function signInTenant(name: string, payload = claims): Promise<{ team: Client; thief: Client; jwt: string }> {
   await root.ask(`sys/namespaces/${name}`, {});
   const team = root.with({ namespace: `${name}/` });
   await team.ask('sys/policy/all', all);
@@ -52,7 +54,7 @@ async function signInTenant(name: string): Promise<{ team: Client; thief: Client
   await team.ask('transit/keys/jwt', { type: 'ecdsa-p256' });
   await team.ask('transit/keys/jwt/config', { deletion_allowed: true });
   const thief = await team.enroll('admin');
-  const signed = `${encode({ alg: 'ES256' })}.${claims}`;
+  const signed = `${encode({ alg: 'ES256', kid: 'a' })}.${payload}`;
   const request = { input: btoa(signed), marshaling_algorithm: 'jws' };
   const signature = (await thief.ask('transit/sign/jwt', request, 'data.signature')).split(':').at(-1);
   return { team, thief, jwt: `${signed}.${signature}` };
@@ -123,6 +125,29 @@ test.for([
   await backdoor.ask(path, body);
   expect.soft((await team.contain('admin')).evidence.is_complete).toBe(false);
   expect(await dismissAll(backdoor.with({ namespace: `${name}/` }), 'admin')).toBe(403);
+});
+
+test('a login that ends its federation before the containment still counts', async () => {
+  const payload = encode({ sub: 'spiffe://other.org/app', aud: 'api', exp: 2 ** 32 });
+  const { team, jwt } = await signInTenant('federated', payload);
+  const key = createPublicKey(await team.ask('transit/keys/jwt', undefined, 'data.keys.1.public_key'));
+  const bundle = JSON.stringify({ keys: [{ ...key.export({ format: 'jwk' }), use: 'jwt-svid', kid: 'a' }] });
+  await root.ask('sys/mounts/partners', { type: 'spiffe' });
+  await root.ask('partners/config', { trust_domain: 'example.org' });
+  await root.ask('partners/federation/other.org', { profile: 'static', bundle });
+  await root.ask('sys/auth/partners', { type: 'spiffe' });
+  await root.ask('auth/partners/config', {
+    trust_domain: 'other.org',
+    profile: 'local',
+    mount: 'partners',
+    audience: 'api',
+  });
+  await root.ask('auth/partners/role/app', { token_policies: 'all', workload_id_patterns: 'app' });
+  node.advance(2 * hourMs);
+  const backdoor = await (await root.obtain('auth/partners/login', { jwt })).hire('backdoor-federated');
+  await backdoor.ask('partners/federation/other.org', 'DELETE');
+  expect.soft((await team.contain('admin')).evidence.is_complete).toBe(false);
+  expect(await dismissAll(backdoor.with({ namespace: 'federated/' }), 'admin')).toBe(403);
 });
 
 describe('a credential of the AWS engine', () => {
@@ -211,4 +236,13 @@ describe('a credential of the AWS engine', () => {
     await logIn('newer');
     expect((await root.readStatus('expired')).is_resolved).toBe(true);
   });
+});
+
+// This test comes last, because its gap would make the evidence of the others incomplete.
+test('a gap outside the namespace counts as such a login', async () => {
+  const { team } = await signInTenant('gap');
+  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
+  node.runtime.uses.queue.addGap({ tenant: rootNamespace, gap: createGap('overload', nowMs, nowMs) });
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
 });

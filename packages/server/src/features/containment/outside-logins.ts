@@ -14,9 +14,10 @@ import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
+import { readEvidence } from '../inventory/uses/evidence.ts';
 import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
-import { findItemMount, type ItemMount } from './items.ts';
+import { findItemMount, type ItemMount, listItemMounts } from './items.ts';
 import { getStore, isSpared } from './store.ts';
 import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
@@ -91,8 +92,9 @@ async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
 }
 
 /** Reports whether a client has logged in outside the namespace during the principal's lifetime, with keys that may have changed since. */
-async function mayHaveEndedTrust({ runtime, tally }: ItemSearch): Promise<boolean> {
+async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise<boolean> {
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs;
+  if (readEvidence(runtime, rootScope, flush).gaps.some(({ toMs }) => toMs >= fromMs)) return true;
   const changesByMount = new Map<string, ReadonlyMap<string, number>>();
   for await (const login of scanUnlinkedLogins(runtime, tally.containment)) {
     if (login === 'unknown') return true;
@@ -116,9 +118,9 @@ async function findTrustChanges(
   scope: Scope,
   mount: ItemMount,
 ): Promise<ReadonlyMap<string, number>> {
-  const changes = new Map<string, number>();
+  const changes = new Map([['', mount.engine.kind === 'spiffe' ? await findFederationChangeMs(runtime, scope) : 0]]);
   for await (const { path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
-    if (!['create', 'update', 'patch', 'delete'].includes(capability)) continue;
+    if (!isChange(capability)) continue;
     const [folder, name = ''] = path
       .slice(mount.path.length)
       .toLowerCase()
@@ -131,3 +133,16 @@ async function findTrustChanges(
   }
   return changes;
 }
+
+/** Returns the latest time at which a namespace's federation may have changed, also by the deletion of its mount, or 0. */
+async function findFederationChangeMs(runtime: StateReader, scope: Scope): Promise<number> {
+  let changedMs = 0;
+  const mounts = listItemMounts(runtime, scope).filter(({ engine }) => engine.kind === 'spiffe');
+  for (const prefix of ['sys/mounts/', ...mounts.map(({ path }) => `${path}federation/`)])
+    for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, prefix))
+      if (prefix === 'sys/mounts/' ? capability === 'delete' : isChange(capability))
+        changedMs = Math.max(changedMs, lastMs + useResolutionMs);
+  return changedMs;
+}
+
+const isChange = (capability: string): boolean => ['create', 'update', 'patch', 'delete'].includes(capability);
