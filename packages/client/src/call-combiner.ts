@@ -160,7 +160,8 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     // A disconnect tells the server that nobody waits. An attempt to connect runs to its timeout, which starts the backoff.
     const abandonIfUnwanted = (): void => {
       const isCancellable = sent !== undefined || calls.every(({ request }) => request.signal?.aborted === true);
-      if (isCancellable && !calls.some(isUnsettled)) abandoned.abort();
+      // Node.js raises an uncaught error if a request is aborted while it processes the end of the response.
+      if (isCancellable && !calls.some(isUnsettled)) setImmediate(() => abandoned.abort());
     };
     for (const call of calls) call.onGiveUp = abandonIfUnwanted;
     const result = await this.#protocol.sendBatch({

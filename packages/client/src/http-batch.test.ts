@@ -70,6 +70,7 @@ test('splits calls at the limits of a batch', async () => {
 
 test.each<readonly [string, (response: ServerResponse) => void]>([
   ['breaks', (response) => response.destroy()],
+  ['ends with a malformed line', (response) => response.end('{\n')],
   ['ends early', (response) => response.end()],
   ['is malformed', (response) => response.write('{"index":\n')],
 ])('reports unanswered writes as unknown if the response %s', async (_, fail) => {
@@ -117,6 +118,18 @@ test('applies a deadline and a signal to their own call, and disconnects when no
   expect(kinds(await Promise.all(calls))).toEqual(['refused', 'unknown', 'unknown', 'applied']);
   expect(seen.received).toEqual([['slow', 'slow', 'fast']]);
   await closed.promise;
+});
+
+test('keeps the connection if the response ends with the result of a cancelled call', async () => {
+  const stop = new AbortController();
+  const { client, seen, write } = await start((items, response) => {
+    stop.abort();
+    answer(items, response);
+  });
+  const calls = [client.request('write', 'a'), client.request('write', 'b', {}, { signal: stop.signal })];
+  expect(kinds(await Promise.all(calls))).toEqual(['applied', 'unknown']);
+  await write('c');
+  expect(seen.connections).toBe(1);
 });
 
 test('refuses the writes of a batch whose connection is never ready', async () => {
