@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createReportSender } from './host-report.ts';
-import { firstHostReportWaitMsMax, hostReportBurst } from './limits.ts';
+import { hostReportBurst } from './limits.ts';
 
 it("reports a service's recovery within 30 seconds, while another service's error keeps changing", async () => {
   const sent: { readonly second: number; readonly services: unknown }[] = [];
@@ -23,16 +23,17 @@ it("reports a service's recovery within 30 seconds, while another service's erro
 });
 
 it.each([
-  ['all services are ready', 3, [3]],
-  ['a service has not started in time', Infinity, [firstHostReportWaitMsMax / 1_000]],
-])('sends its first report when %s', async (_, readySecond, expected) => {
+  ['all services are ready', 3, '', [3]],
+  ['a service has not started for five minutes', Infinity, '', [300]],
+  ['a service has failed for 15 seconds, and another has not started', Infinity, 'denied', [15]],
+])('sends its first report when %s', async (_, readySecond, error, expected) => {
   const seconds: number[] = [];
   let second = 0;
   const send = createReportSender({
     request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
   });
-  for (; second < 120; second++) {
-    const services = [1, 2, readySecond].map((at) => ({ name: `${at}`, version: 1, ready: second >= at, error: '' }));
+  for (; second < 310; second++) {
+    const services = [1, 2, readySecond].map((at) => ({ name: `${at}`, version: 1, ready: second >= at, error: at === 1 ? error : '' }));
     await send({ agent_version: '1', services }, second * 1_000, new AbortController().signal);
   }
   expect(seconds).toEqual(expected);

@@ -4,7 +4,7 @@ import type { HostReport } from '@lockstep/contract/service-reports';
 import type { ItemHealth } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
 import {
-  firstHostReportWaitMsMax,
+  firstErrorReportWaitMsMax,
   hostReportBurst,
   hostReportCheckIntervalMs,
   hostReportIntervalMs,
@@ -28,12 +28,13 @@ export function createReportSender(
   let sent = { json: '', states: '', atMs: 0 };
   // The theoretical arrival time of the generic cell rate algorithm. A fleet with changing errors must not flood the log.
   let nextMs = 0;
-  let firstDeadlineMs: number | undefined;
+  let startMs: number | undefined;
   return async ({ services, ...rest }, nowMs, signal) => {
     // One report covers the start of all services.
-    firstDeadlineMs ??= nowMs + firstHostReportWaitMsMax;
-    if (nowMs < firstDeadlineMs && services.some(({ ready, error }) => !ready && error === '')) return;
-    firstDeadlineMs = 0;
+    startMs ??= nowMs;
+    const waitMs = services.some(({ error }) => error !== '') ? firstErrorReportWaitMsMax : hostReportIntervalMs;
+    if (nowMs < startMs + waitMs && services.some(({ ready, error }) => !ready && error === '')) return;
+    startMs = -Infinity;
     const report = { ...rest, services: services.map((one) => ({ ...one, error: shortenError(one.error) })) };
     // Each denial has a new ID, which would make every retry a change.
     const json = JSON.stringify(report).replaceAll(/policy explain [\w-]+/g, '');

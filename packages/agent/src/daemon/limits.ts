@@ -14,8 +14,8 @@ export const hostReportIntervalMs: number = 5 * 60_000;
 export const hostReportBurst = 8;
 /** A further report waits only this long if a service's version or readiness has changed. The server accepts that rate. */
 export const urgentHostReportIntervalMs = 30_000;
-/** Time after the agent's start for which the first report waits, while a service is neither ready nor failing. */
-export const firstHostReportWaitMsMax = 60_000;
+/** Time after the agent's start for which a service's error is not reported, while other services are still starting. */
+export const firstErrorReportWaitMsMax = 15_000;
 /** Interval between the checks whether that report has changed. */
 export const hostReportCheckIntervalMs = 1_000;
 /** Length of an error in a host's report. The server keeps no more. */
