@@ -117,7 +117,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     };
     const calls = this.#takeCalls();
     const startTimer = (): NodeJS.Timeout => {
-      const isExternal = calls.filter(isUnsettled).every(({ request }) => this.#protocol.isExternal?.(request) === true);
+      const isExternal = calls
+        .filter(isUnsettled)
+        .every(({ request }) => this.#protocol.isExternal?.(request) === true);
       return setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
     };
     let timer = startTimer();

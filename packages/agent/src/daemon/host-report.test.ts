@@ -33,7 +33,12 @@ it.each([
     request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
   });
   for (; second < 310; second++) {
-    const services = [1, 2, readySecond].map((at) => ({ name: `${at}`, version: 1, ready: second >= at, error: at === 1 ? error : '' }));
+    const services = [1, 2, readySecond].map((at) => ({
+      name: `${at}`,
+      version: 1,
+      ready: second >= at,
+      error: at === 1 ? error : '',
+    }));
     await send({ agent_version: '1', services }, second * 1_000, new AbortController().signal);
   }
   expect(seconds).toEqual(expected);
