@@ -32,6 +32,11 @@ export const tidyExceptions: readonly TidyException[] = [
   })),
   {
     rule: 'mocks',
+    path: 'packages/client/src/http-batch.test.ts',
+    because: 'tells two fixed timers apart without asserting speed',
+  },
+  {
+    rule: 'mocks',
     path: 'packages/client/src/rotation/refresh-loop.test.ts',
     because: 'simulates a suspend below the default timer, which reads the clocks of the process',
   },

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import { ChangeFeeds } from '@lockstep/agent/changes/change-feed';
 import { type LoginMethod, readCredentialFile } from '@lockstep/agent/login/login-methods';
 import { openSession } from '@lockstep/agent/login/session';
-import { SharedMounts } from '@lockstep/agent/sources/shared-mounts';
+import { MountLookups } from '@lockstep/agent/sources/mount-lookups';
 import { openSource, type SourceClient, type SourceOptions } from '@lockstep/agent/sources/source';
 import { type AuthenticatedClient, type Client, openHttpClient, requireApplied } from '@lockstep/client';
 import { requireText } from '@lockstep/client/rotation/responses';
@@ -399,7 +399,7 @@ describe('a session', () => {
 
 describe('secrets that share the lookup of a mount', () => {
   const lookups: string[] = [];
-  const openShared = (mounts: SharedMounts, token: string, path: string) => {
+  const openShared = (mounts: MountLookups, token: string, path: string) => {
     const request: SourceClient['request'] = (operation, target, data, options) => {
       if (target.startsWith('sys/internal/ui/mounts/')) lookups.push(path);
       return client.request(operation, target, data, { ...options, token });
@@ -415,8 +415,8 @@ describe('secrets that share the lookup of a mount', () => {
     const reader = await cluster.createToken({ policies: [await cluster.createPolicy('hidden', ['hidden/*'])] });
     const stranger = await cluster.createToken({ policies: ['default'] });
     const removeId = (error: unknown): string => String(error).replace(/policy explain [\w-]+/, '');
-    const alone = removeId(await openShared(new SharedMounts(), stranger, 'hidden/a'));
-    const mounts = new SharedMounts();
+    const alone = removeId(await openShared(new MountLookups(), stranger, 'hidden/a'));
+    const mounts = new MountLookups();
     const raced = await Promise.all([stranger, reader].map((token) => openShared(mounts, token, 'hidden/a')));
     expect(raced[1]).toEqual({ name: 'a' });
 
@@ -427,7 +427,7 @@ describe('secrets that share the lookup of a mount', () => {
   });
 
   it('follow an upgrade to version 2, and tell apart mounts with a common prefix', async () => {
-    const [mounts, token] = [new SharedMounts(), cluster.node.rootToken];
+    const [mounts, token] = [new MountLookups(), cluster.node.rootToken];
     await cluster.write('sys/mounts/team/one', { type: 'kv' });
     await cluster.write('sys/mounts/team/one-more', { type: 'kv-v2' });
     await cluster.write('team/one/a', { name: 'a' });

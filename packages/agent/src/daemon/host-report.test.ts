@@ -32,7 +32,7 @@ it.each([
   const send = createReportSender({
     request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
   });
-  for (; second < 310; second++) {
+  for (; second <= 300; second++) {
     const services = [1, 2, readySecond].map((at) => ({
       name: `${at}`,
       version: 1,

@@ -8,7 +8,7 @@ import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
-import { SharedMounts } from '../sources/shared-mounts.ts';
+import { MountLookups } from '../sources/mount-lookups.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
@@ -38,7 +38,7 @@ export interface AgentContext extends AgentContextOptions {
   readonly refreshIntervalMs: number;
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
-  readonly mounts: SharedMounts;
+  readonly mounts: MountLookups;
   /** Admits the generation of RSA keys. */
   readonly keyQueue: ConcurrencyLimiter;
   readonly steps: StepQueue;
@@ -62,7 +62,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(steps),
-    mounts: new SharedMounts(),
+    mounts: new MountLookups(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
     hostName: options.hostName ?? hostname(),

@@ -20,7 +20,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { listEnclosingTenants, type Scope } from '../../../request/scope.ts';
 import { listLoginTemplates } from './login-templates.ts';
-import { fitAccess, fitRoleTemplate, fitTemplate, readSharedMounts } from './role-templates.ts';
+import { fitAccess, fitRoleTemplate, fitTemplate, readMountLookups } from './role-templates.ts';
 
 /** A visible role, entity, group or namespace, with the requests that lead to it. */
 export interface ChainTarget {
@@ -176,7 +176,7 @@ async function findTemplatedRequest(
   let allowed = find(() => true);
   // The token of a token role has its creator's entity. A login has another mount's alias only through an existing entity.
   if (allowed !== undefined && isNew && role !== undefined && role.kind !== 'token-role') {
-    const [own, shared] = [role.mount.accessor, await context.graph.readOnce(readSharedMounts, home.scope)];
+    const [own, shared] = [role.mount.accessor, await context.graph.readOnce(readMountLookups, home.scope)];
     allowed = find((accessor) => accessor === own || shared.has(`${own} ${accessor}`));
   }
   return allowed && { ...allowed, conditions: [...allowed.conditions, 'its identity matches the template'] };

@@ -71,7 +71,7 @@ export function fitTemplate(template: TemplateRule, path: string): Rule {
 }
 
 /** Returns `A B` for the accessors of each two auth mounts on which one entity has aliases. */
-export async function readSharedMounts(context: EdgeContext, { mounts }: Scope): Promise<ReadonlySet<string>> {
+export async function readMountLookups(context: EdgeContext, { mounts }: Scope): Promise<ReadonlySet<string>> {
   const [state, pairs] = [context.runtime.state(mounts.identity), new Set<string>()];
   for await (const { aliasIds } of iterateRecords(context, mounts.identity, entityPrefix, (id) =>
     readEntity(state, id),

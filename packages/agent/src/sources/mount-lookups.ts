@@ -9,7 +9,7 @@ import { locateInKvMount, locateSecret, type SecretLocation } from './read-secre
  * A token gains nothing from another's lookup. If its read succeeds, it could have looked the mount up. If the read fails, the secret
  * is opened again with a lookup of its own, so the error says only what that token may know. A failed lookup is never shared.
  */
-export class SharedMounts {
+export class MountLookups {
   /** The lookups that are in progress or have just found a KV mount, by the first segment of the path. */
   readonly #lookups = new Map<string, Promise<SecretLocation['kvMount']>>();
 
