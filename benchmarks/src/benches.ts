@@ -1,6 +1,7 @@
 import { accessBenchmark } from './access/bench-access.ts';
 import { containBenchmark } from './access/bench-contain.ts';
 import { aimsBenchmark } from './aims.ts';
+import { allocationBenchmark } from './allocation/bench-allocation.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { layersBenchmark } from './layers/bench-layers.ts';
@@ -18,6 +19,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   access: accessBenchmark,
   contain: containBenchmark,
   aims: aimsBenchmark,
+  allocation: allocationBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
   layers: layersBenchmark,

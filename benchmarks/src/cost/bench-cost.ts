@@ -84,11 +84,12 @@ async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
   return { bench: 'cost', ...settings, machine: describeMachine(), scenarios: results, losses };
 }
 
-function findServerProgram(against: string, report: Report): string {
+/** Returns the server's `main.ts` in a checkout, or installs a commit in a temporary folder. */
+export function findServerProgram(against: string, report: Report): string {
   const program = resolve(against, serverProgramPath);
   if (existsSync(program)) return program;
   if (spawnSync('git', ['cat-file', '-e', `${against}^{commit}`], { cwd: import.meta.dirname }).status !== 0)
-    throw new UsageError(`--against must be a commit of this repository or a checkout of Lockstep, not ${against}`);
+    throw new UsageError(`${against} is neither a commit of this repository nor a checkout of Lockstep`);
   report(`installing ${against}`);
   return installRevision(against, join(createTemporaryFolder('lockstep-cost-').path, 'build'));
 }
