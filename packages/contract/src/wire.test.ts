@@ -236,6 +236,13 @@ describe('corrupt input', () => {
     }
   });
 
+  it('accepts the replacement character, in a buffer or a plain array', () => {
+    const codec = message({ name: text(1) });
+    const encoded = [0x0a, 3, 0xef, 0xbf, 0xbd];
+    for (const input of [Buffer.from(encoded), Uint8Array.from(encoded)])
+      expect(codec.decode(input)).toEqual({ name: '\ufffd' });
+  });
+
   it('preserves a byte order mark', () => {
     const codec = message({ name: text(1) });
     expect(codec.decode(codec.encode({ name: '\ufeffa' }))).toEqual({ name: '\ufeffa' });

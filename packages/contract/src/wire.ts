@@ -166,18 +166,26 @@ export class WireReader {
   }
 
   bytes(): Uint8Array {
+    const start = this.#skipDelimited();
+    return this.#bytes.subarray(start, this.#offset);
+  }
+
+  /** Skips a length-delimited value, and returns the offset of its first byte. */
+  #skipDelimited(): number {
     const length = this.varint();
-    const end = this.#offset + length;
-    if (end > this.#bytes.length) throw new WireError('message is cut short');
-    const value = this.#bytes.subarray(this.#offset, end);
-    this.#offset = end;
-    return value;
+    const start = this.#offset;
+    if (start + length > this.#bytes.length) throw new WireError('message is cut short');
+    this.#offset += length;
+    return start;
   }
 
   string(): string {
-    const bytes = this.bytes();
+    const start = this.#skipDelimited();
+    // A buffer decodes a range without creating a view. It replaces invalid bytes with U+FFFD, which valid text may contain too.
+    const lenient = Buffer.isBuffer(this.#bytes) ? this.#bytes.toString('utf8', start, this.#offset) : undefined;
+    if (lenient?.includes('\ufffd') === false) return lenient;
     try {
-      return strictText.decode(bytes);
+      return strictText.decode(this.#bytes.subarray(start, this.#offset));
     } catch (cause) {
       throw new WireError('text is not UTF-8', { cause });
     }
@@ -185,7 +193,7 @@ export class WireReader {
 
   skip(wireType: number): void {
     if (wireType === 0) this.#skipVarint();
-    else if (wireType === 2) this.bytes();
+    else if (wireType === 2) this.#skipDelimited();
     else if (wireType === 1 || wireType === 5) {
       this.#offset += wireType === 1 ? 8 : 4;
       if (this.#offset > this.#bytes.length) throw new WireError('message is cut short');
@@ -380,11 +388,12 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
     if (byNumber.has(field.number)) throw new Error(`two fields have number ${field.number}`);
     byNumber.set(field.number, at);
   });
+  const defaults = Object.fromEntries(names.map((name, at) => [name, fields[at]?.initial()]));
+  // Each message needs its own array or secret, because those are mutable.
+  const unshared = names.filter((name) => shape[name]?.initial() !== defaults[name]);
   const createDefault = (): Record<string, unknown> => {
-    const value: Record<string, unknown> = {};
-    names.forEach((name, at) => {
-      value[name] = fields[at]?.initial();
-    });
+    const value: Record<string, unknown> = { ...defaults };
+    for (const name of unshared) value[name] = shape[name]?.initial();
     return value;
   };
   const read = (reader: WireReader): MessageValues<S> => {
