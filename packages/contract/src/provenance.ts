@@ -35,8 +35,10 @@ export function parsePrincipal(
   principal: string,
   kind: PrincipalKind,
 ): { readonly namespace: NamespaceId; readonly id: string } | undefined {
-  const [namespace = '', code, ...id] = principal.split(':');
-  return code === kindCodes[kind] ? { namespace: decodeNamespaceId(namespace), id: id.join(':') } : undefined;
+  const infix = `:${kindCodes[kind]}:`;
+  const at = principal.indexOf(':');
+  if (!principal.startsWith(infix, at)) return undefined;
+  return { namespace: decodeNamespaceId(principal.slice(0, at)), id: principal.slice(at + infix.length) };
 }
 
 /**
