@@ -54,7 +54,7 @@ function decodeSegment(part: string): JsonObject {
 function listTopLevelKeys(json: string): readonly string[] {
   const names: string[] = [];
   let depth = 0;
-  for (const [token] of json.matchAll(/"(?:[^"\\]|\\.)*"(?:\s*:)?|[{}[\]]/g)) {
+  for (const token of json.match(/"(?:[^"\\]|\\.)*"(?:\s*:)?|[{}[\]]/g) ?? []) {
     if (token === '{' || token === '[') depth += 1;
     else if (token === '}' || token === ']') depth -= 1;
     else if (depth === 1 && token.endsWith(':')) names.push(JSON.parse(token.slice(0, -1)));
