@@ -33,7 +33,8 @@ export function generateStampedToken(
   random: Random,
 ): { readonly token: Secret; readonly issued: IssuedToken } {
   const text = generateToken(random).revealText();
-  const own = draft.links.find(({ principal }) => principal === deriveTokenPrincipal(draft));
+  const ownPrincipal = deriveTokenPrincipal(draft);
+  const own = draft.links.find(({ principal }) => principal === ownPrincipal);
   // A token that shares its predecessor's link matches no caller, because a block of its accessor would refuse nothing.
   const mac = computeMac(salt, hashToken(text), own === undefined ? '' : deriveCaller(draft).id);
   const stamp = (mac + stampStep * BigInt(Math.floor((own?.timeMs ?? 0) / 1000))) % stampModulus;
