@@ -52,9 +52,9 @@ export async function withCountedNode<T>(
   const callCounter = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
   return await withBenchmarkScenarios(target, [], async (getRequests) => {
     const factories: Record<CountedRequest, RequestFactory> = {
-      // With few secrets, a short warm-up fills the caches.
+      // With few secrets, a short warm-up fills the caches, and the lists of versions.
       'kv-read': (n) => getRequests('kv-read')(n % 10),
-      'kv-write': getRequests('kv-write'),
+      'kv-write': (n) => ({ ...getRequests('kv-write')(n), path: getRequests('kv-write')(n % 2).path }),
       'pki-issue': getRequests('pki-issue'),
       'approle-login': getRequests('approle-login'),
       ...serviceRequests,
