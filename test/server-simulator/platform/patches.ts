@@ -19,7 +19,7 @@ patchSources([
     to: 'return { files: [], tables: [] };',
   },
   // These metrics start real timers, which would outlive a crashed node.
-  { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({ register: this.registry });', to: '' },
+  { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({', to: 'void ({' },
   // A password hash would otherwise cost as much CPU time as 20 requests.
   { module: '/userpass/limits.ts', from: '19_456', to: '8' },
   // No node binds its ports.

@@ -1,6 +1,12 @@
 /** Maximum characters of recent log lines that a node keeps in memory for support bundles: several thousand lines. */
 export const recentLogCharactersMax: number = 1024 * 1024;
 
+/**
+ * Interval of the timer behind the `nodejs_eventloop_lag_*_seconds` statistics, whose values include it. With prom-client's
+ * default of 10 ms, this timer causes most wakeups of an idle node.
+ */
+export const eventLoopSampleIntervalMs = 50;
+
 /** Interval at which a node checks whether it knows a leader, in order to log a loss of quorum. */
 export const quorumCheckIntervalMs = 1_000;
 /**

@@ -5,6 +5,7 @@ import type { AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
 import { RecentSummary } from './recent-summary.ts';
 import type { TraceExportCounts } from '../tracing/traces.ts';
+import { eventLoopSampleIntervalMs } from '../limits.ts';
 import { version } from '../../version.ts';
 
 /** Histogram bucket bounds for request durations, in seconds. */
@@ -57,7 +58,7 @@ export class Metrics {
 
   constructor() {
     const registers = [this.registry];
-    collectDefaultMetrics({ register: this.registry });
+    collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: eventLoopSampleIntervalMs });
     this.#requests = new Counter({
       name: 'lockstep_requests_total',
       help: 'Completed requests, by transport, operation and outcome (ok or the error code)',
