@@ -54,6 +54,12 @@ describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
     expect(repeated).toMatchObject({ data: { version: 1 } });
   });
 
+  test('does not overload the node with a burst of calls', async () => {
+    const read = () => client.request('read', 'secret/data/app', {}, { deadlineMs: 60_000 });
+    const outcomes = await Promise.all(Array.from({ length: 3_000 }, read));
+    expect(outcomes.filter(({ kind }) => kind !== 'applied').length).toBe(0);
+  });
+
   test('shares quorum rounds, log entries and audit flushes between its items', async () => {
     await using file = await open(node.auditFile);
     const rounds = vi.spyOn(Raft.prototype, 'readIndex');
