@@ -1,4 +1,11 @@
-import { batchBytesMax, batchItemsMax, batchRetryDelayMs, batchSilenceMs, batchStallMs } from './limits.ts';
+import {
+  batchBytesMax,
+  batchItemsMax,
+  batchRetryDelayMs,
+  batchSilenceMs,
+  batchStallMs,
+  combinedCallsMax,
+} from './limits.ts';
 
 /** One attempt of a call. */
 export interface CombinedRequest {
@@ -50,6 +57,8 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
   readonly #protocol: BatchProtocol<Request, Result>;
   readonly #delayMs: number | undefined;
   readonly #queue = new Set<Call<Request, Result>>();
+  /** The calls that have left the queue, and have no result yet. */
+  readonly #inFlight = new Set<Call<Request, Result>>();
   /** Whether a flush is scheduled, or waits for the batch in flight. */
   #isBusy = false;
   #unsupportedUntilMs = 0;
@@ -74,12 +83,17 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       const onAbort = (): void => giveUp('the request was cancelled');
       const timer = setTimeout(() => giveUp(`no response within ${Math.round(timeoutMs)} ms`), timeoutMs);
       signal?.addEventListener('abort', onAbort);
+      const release = (): void => {
+        if (this.#inFlight.delete(call)) this.#schedule();
+      };
       const settle = (result: Result | Promise<Result>): void => {
         call.state = 'settled';
         this.#queue.delete(call);
         clearTimeout(timer);
         signal?.removeEventListener('abort', onAbort);
         resolve(result);
+        if (result instanceof Promise) result.then(release, release);
+        else release();
       };
       const deadlineMs = performance.now() + timeoutMs;
       const call: Call<Request, Result> = { request, bytes, deadlineMs, settle, state: 'waiting' };
@@ -92,8 +106,12 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     return performance.now() >= this.#unsupportedUntilMs;
   }
 
+  #canDispatch(): boolean {
+    return this.#queue.size > 0 && this.#inFlight.size < combinedCallsMax;
+  }
+
   #schedule(): void {
-    if (this.#isBusy || this.#queue.size === 0) return;
+    if (this.#isBusy || !this.#canDispatch()) return;
     this.#isBusy = true;
     if (this.#delayMs === undefined) setImmediate(() => this.#flushAll());
     else setTimeout(() => this.#flushOne(), this.#delayMs);
@@ -101,7 +119,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
 
   #flushAll(): void {
     this.#isBusy = false;
-    while (this.#queue.size > 0) void this.#dispatch(this.#takeCalls(), () => undefined);
+    while (this.#canDispatch()) void this.#dispatch(this.#takeCalls(), () => undefined);
   }
 
   /** Sends one batch, and schedules the next when this one has ended or stalled. */
@@ -117,7 +135,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     };
     const calls = this.#takeCalls();
     const startTimer = (): NodeJS.Timeout => {
-      const isExternal = calls.filter(isUnsettled).every(({ request }) => this.#protocol.isExternal?.(request) === true);
+      const isExternal = calls
+        .filter(isUnsettled)
+        .every(({ request }) => this.#protocol.isExternal?.(request) === true);
       return setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
     };
     let timer = startTimer();
@@ -136,6 +156,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       if (calls.length === batchItemsMax || (calls.length > 0 && bytes > batchBytesMax)) break;
       calls.push(call);
       this.#queue.delete(call);
+      if (this.#inFlight.add(call).size === combinedCallsMax) break;
     }
     return calls;
   }

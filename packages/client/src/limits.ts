@@ -19,6 +19,8 @@ export const regionReturnDelayMsMax = 30_000;
 export const responseBytesMax: number = 64 * 1024 * 1024;
 /** Maximum HTTP connections per node. */
 export const socketsPerNodeMax = 256;
+/** Maximum combined calls in flight per node, as without batches. An overloaded node sheds a longer queue. */
+export const combinedCallsMax: number = socketsPerNodeMax;
 /** The server's limits for a batch. Some bytes are left for the envelope. */
 export const batchItemsMax = 128;
 export const batchBytesMax: number = 63 * 1024;
