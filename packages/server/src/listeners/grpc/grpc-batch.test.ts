@@ -15,12 +15,13 @@ const read = (path: string, rest = {}): object => ({
   ...rest,
 });
 
-const start = async (refusesBatches = false) => {
+const start = async (refusesBatches = false, threadCount = 1) => {
   const [handled, faults]: [ApiRequest[], unknown[]] = [[], []];
   const listener = await startGrpcListener({
     host: '127.0.0.1',
     port: 0,
     refusesBatches,
+    threadCount,
     callers: { isAlive: () => true, catchUp: () => Promise.resolve() },
     isServing: () => true,
     nowMs: Date.now,
@@ -96,6 +97,12 @@ test('refuses each invalid call by itself', async () => {
 test("keeps each message below a client's default limit", async () => {
   const { send } = await start();
   expect(await send(Array(5).fill(read('large')))).toEqual(Array(5).fill(status.OK));
+});
+
+test("returns results whose sum exceeds the listener's memory", async () => {
+  const { send } = await start(false, 16);
+  const calls = Array(17).fill(read('large', { metadata: { 'x-vault-token': 'a' } }));
+  expect(await send(calls)).toEqual(Array(17).fill(status.OK));
 });
 
 test('returns results while another call runs, and cancels only that call', async () => {

@@ -145,6 +145,16 @@ test('returns results while another item runs, and cancels only that item after 
   await expect.poll(() => handled.map(({ signal }) => signal.aborted)).toEqual([true, false, false]);
 });
 
+test('encodes large results only as the client reads them', async () => {
+  const raw = { contentType: 'application/pkix-crl', body: Buffer.alloc(1024 * 1024) };
+  const { send } = await start({
+    threadCount: 8,
+    handle: async () => ({ kind: 'reply', requestId: '', reply: { raw } }),
+  });
+  const lines = await send(Array.from({ length: 8 }, () => get('pki/crl')));
+  expect(lines.map(({ status }) => status)).toEqual(Array(8).fill(200));
+});
+
 test('closes a connection whose results exceed the memory for unauthenticated clients', async () => {
   const data = { value: 'x'.repeat(1024 * 1024) };
   const { open } = await start({
