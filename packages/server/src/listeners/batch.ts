@@ -9,6 +9,7 @@ import { validateHeaderValue } from './credentials.ts';
 import {
   batchBytesMax,
   batchItemsMax,
+  batchWriteBytesMax,
   batchWriteTimeoutMs,
   headerBytesMax,
   headerValueBytesMax,
@@ -22,7 +23,7 @@ export interface BatchConnection<Result> {
   readonly reserve: () => MemoryReservation;
   /** Marks the connection as authenticated if the token is valid. */
   readonly authenticate: (token: ApiRequest['token']) => void;
-  /** Sends results, and calls `onSent` when they have left the process. */
+  /** Encodes and sends results, and calls `onSent` when they have left the process. */
   readonly write: (results: readonly Result[], isLast: boolean, onSent: () => void) => void;
 }
 
@@ -34,9 +35,10 @@ export interface BatchItemContext {
 
 /**
  * Starts all items at once, so that they share quorum rounds, log entries and audit flushes. Sends each result when it is
- * ready, with the others of the same event loop turn. An item is charged to the connection until its result is sent.
+ * ready, with the others of the same event loop turn. Large results take turns, so that only those being sent are encoded and
+ * charged to the connection. `length` is about the size of a result in bytes.
  *
- * @throws If the client does not read its results, or they exceed the listener's memory. The caller must end the response.
+ * @throws If the client does not read its results, or one write exceeds the listener's memory. The caller must end the response.
  */
 export async function runBatch<Item, Result extends { readonly length: number }>(
   items: readonly Item[],
@@ -51,14 +53,20 @@ export async function runBatch<Item, Result extends { readonly length: number }>
   const ready: Result[] = [];
   let unsentCount = items.length;
   let sent = Promise.resolve();
-  const sendReady = async (): Promise<void> => {
+  const sendNext = async (): Promise<void> => {
     await setImmediate();
     if (connection.signal.aborted) return;
+    const { results, bytes } = takeResults(ready);
+    using reservation = connection.reserve();
+    reservation.grow(Math.max(0, bytes - results.length * requestOverheadBytes));
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    unsentCount -= ready.length;
-    connection.write(ready.splice(0), unsentCount === 0, resolve);
+    unsentCount -= results.length;
+    connection.write(results, unsentCount === 0, resolve);
     const timer = setTimeout(() => reject(new LockstepError('deadline-exceeded', slowReader)), batchWriteTimeoutMs);
     await Promise.race([promise, disconnected]).finally(() => clearTimeout(timer));
+  };
+  const sendReady = async (): Promise<void> => {
+    while (ready.length > 0 && !connection.signal.aborted) await sendNext();
   };
   const run = async (item: Item, index: number): Promise<void> => {
     using reservation = connection.reserve();
@@ -74,11 +82,22 @@ export async function runBatch<Item, Result extends { readonly length: number }>
       },
     });
     running.delete(controller);
-    if (result.length > requestOverheadBytes) reservation.grow(result.length - requestOverheadBytes);
     if (ready.push(result) === 1) sent = sent.then(sendReady);
     await sent;
   };
   await Promise.all(items.map(run));
+}
+
+/** Removes the first result, and the following ones that fit into the same write. */
+function takeResults<Result extends { readonly length: number }>(
+  ready: Result[],
+): { readonly results: readonly Result[]; readonly bytes: number } {
+  let [count, bytes] = [0, 0];
+  for (const { length } of ready) {
+    if (count > 0 && bytes + length > batchWriteBytesMax) break;
+    [count, bytes] = [count + 1, bytes + length];
+  }
+  return { results: ready.splice(0, count), bytes };
 }
 
 const slowReader = 'the client did not read the results of its batch in time';

@@ -49,6 +49,8 @@ export const headerValueBytesMax = 512;
 export const batchItemsMax = 128;
 /** Maximum size of a batch. The envelope has no token, and its items are parsed in one event loop turn. */
 export const batchBytesMax: number = unauthenticatedBodyBytesMax;
+/** Maximum size of the results in one write, unless it has only one. It is below a gRPC client's default limit for a message. */
+export const batchWriteBytesMax: number = 1 * MiB;
 /** Time after which a client that does not read the results of its batch is disconnected. */
 export const batchWriteTimeoutMs = 30_000;
 

@@ -13,7 +13,6 @@ import {
   runBatch,
 } from '../batch.ts';
 import type { ConnectionTracker } from '../connection-tracker.ts';
-import { grpcStreamChunkBytes } from '../limits.ts';
 import { type GrpcCall, type GrpcMessage, parseGrpcCallMetadata } from './grpc-request.ts';
 import { type GrpcStreamCallbacks, rejectGrpcCall } from './grpc-streams.ts';
 import { answerUnaryCall, type UnaryMethod } from './grpc-unary.ts';
@@ -60,7 +59,7 @@ export async function serveGrpcBatch(listener: GrpcBatchListener, stream: BatchS
         signal: cancelled.signal,
         reserve: () => connections.reserve(remote),
         authenticate: (token) => connections.authenticate(remote, token),
-        write: (results, _isLast, onSent) => writeResults(stream, results, onSent),
+        write: (results, _isLast, onSent) => stream.write({ results: results.map(({ message }) => message) }, onSent),
       },
       listener.handle,
       (item, context) => serveItem(itemListener, stream, item, context),
@@ -127,19 +126,4 @@ async function serveItem(
   const { code, details, metadata: trailers } = answer.error;
   const [encoded] = trailers.get('grpc-status-details-bin');
   return { message: { index, code, message: details, status_details: encoded }, length: 3 * details.length };
-}
-
-/** Splits the results into messages, so that their sum does not exceed a client's limit for one message. */
-function writeResults(stream: BatchStream, results: readonly Result[], onSent: () => void): void {
-  let group: GrpcMessage[] = [];
-  let bytes = 0;
-  for (const { message, length } of results) {
-    if (group.length > 0 && bytes + length > grpcStreamChunkBytes) {
-      stream.write({ results: group });
-      [group, bytes] = [[], 0];
-    }
-    group.push(message);
-    bytes += length;
-  }
-  stream.write({ results: group }, onSent);
 }

@@ -155,11 +155,11 @@ test('encodes large results only as the client reads them', async () => {
   expect(lines.map(({ status }) => status)).toEqual(Array(8).fill(200));
 });
 
-test('closes a connection whose results exceed the memory for unauthenticated clients', async () => {
-  const data = { value: 'x'.repeat(1024 * 1024) };
+test('closes a connection whose result exceeds the memory for unauthenticated clients', async () => {
+  const data = { value: 'x'.repeat(5 * 1024 * 1024) };
   const { open } = await start({
     threadCount: 8,
     handle: async () => ({ kind: 'reply', requestId: '', reply: { data } }),
   });
-  await expect(open(Array.from({ length: 8 }, () => get('a')))).rejects.toThrow('socket hang up');
+  await expect(open([get('a')])).rejects.toThrow('socket hang up');
 });

@@ -42,6 +42,12 @@ interface BatchItem {
   readonly body: string;
 }
 
+interface Result extends Pick<HttpReply, 'status' | 'body'> {
+  readonly index: number;
+  readonly headers: { readonly [name: string]: string };
+  readonly length: number;
+}
+
 interface BatchListener {
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
@@ -76,8 +82,11 @@ export function serveHttpBatch(
   batch: HttpBatch,
   connection: BatchConnection<string>,
 ): Promise<void> {
-  return runBatch(batch.items, connection, listener.handle, (item, context) =>
-    serveItem(listener, batch, item, context),
+  return runBatch<BatchItem, Result>(
+    batch.items,
+    { ...connection, write: (results, isLast, onSent) => connection.write(results.map(formatLine), isLast, onSent) },
+    listener.handle,
+    (item, context) => serveItem(listener, batch, item, context),
   );
 }
 
@@ -86,7 +95,7 @@ async function serveItem(
   { envelope, origin }: HttpBatch,
   item: BatchItem,
   { index, handle }: BatchItemContext,
-): Promise<string> {
+): Promise<Result> {
   const request = new IncomingMessage(getNetworkSocket(envelope));
   request.method = item.method;
   request.url = item.path;
@@ -115,17 +124,20 @@ async function serveItem(
     if (refusal.code === 'internal') listener.onFault(error, requestId);
     response = await listener.onRefused({ ...(known ?? describeRejectedRequest(request, origin)), requestId, refusal });
   }
-  return formatResult(index, buildReply(listener, request, known, response), listener.stateIndex);
+  return buildResult(index, buildReply(listener, request, known, response), listener.stateIndex);
 }
 
-function formatResult(index: number, reply: HttpReply, stateIndex: VaultIndexHeaderInputs | undefined): string {
+function buildResult(index: number, reply: HttpReply, stateIndex: VaultIndexHeaderInputs | undefined): Result {
   const headers: { [name: string]: string } = { 'content-type': reply.contentType };
   for (let at = 0; at < reply.headers.length; at += 2) {
     const [name, value = ''] = [reply.headers[at]?.toLowerCase() ?? '', reply.headers[at + 1]];
     headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
   }
   if (stateIndex !== undefined) headers[epochHeader] = formatEpochHeader(stateIndex);
-  const { status, body } = reply;
+  return { index, status: reply.status, headers, body: reply.body, length: reply.body?.length ?? 0 };
+}
+
+function formatLine({ index, status, headers, body }: Result): string {
   const content = body instanceof Uint8Array ? { body_base64: Buffer.from(body).toString('base64') } : { body };
   return `${JSON.stringify({ index, status, headers, ...content })}\n`;
 }
