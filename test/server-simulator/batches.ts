@@ -71,6 +71,7 @@ async function sendBatch(hooks: ApiListenerHooks, calls: readonly BatchedCall[])
   const listener = { ...hooks, stateIndex: undefined, newRequestId: () => requestIds.shift() ?? '' };
   await serveHttpBatch(listener, parseHttpBatch(envelope, { address: '127.0.0.1' }, body), {
     signal: new AbortController().signal,
+    tryTakeExemption: () => undefined,
     reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),
     authenticate: () => undefined,
     write: (lines, _isLast, onSent) => {

@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { ApiRequest, RequestHandler, UnaryResponse } from '../request/api-request.ts';
+import type { ErrorReply } from '../request/pipeline/5-respond/response-format.ts';
 import type { MemoryReservation } from './connection-tracker.ts';
 import { validateHeaderValue } from './credentials.ts';
 import {
@@ -21,6 +22,8 @@ export interface BatchConnection<Result> {
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   readonly reserve: () => MemoryReservation;
+  /** See `ConnectionTracker.tryTakeExemption`. */
+  readonly tryTakeExemption: () => Disposable | undefined;
   /** Marks the connection as authenticated if the token is valid. */
   readonly authenticate: (token: ApiRequest['token']) => void;
   /** Encodes and sends results, and calls `onSent` when they have left the process. */
@@ -33,18 +36,30 @@ export interface BatchItemContext {
   readonly handle: (request: Omit<ApiRequest, 'signal'>) => Promise<UnaryResponse>;
 }
 
+interface BatchProtocol<Item, Result> {
+  readonly serveItem: (item: Item, context: BatchItemContext) => Promise<Result>;
+  readonly buildErrorResult: (index: number, error: ErrorReply) => Result;
+}
+
+/** The request has run, so the error is not a refusal. Clients repeat it if it is a read or has an idempotency key. */
+const droppedResult: ErrorReply = {
+  kind: 'error',
+  code: 'outcome-unknown',
+  messages: ['the node had no memory for the result; repeat the request by itself, or with fewer large results'],
+};
+
 /**
  * Starts all items at once, so that they share quorum rounds, log entries and audit flushes. Sends each result when it is
- * ready, with the others of the same event loop turn. Large results take turns, so that only those being sent are encoded and
- * charged to the connection. `length` is about the size of a result in bytes.
+ * ready, with the others of the same event loop turn. Large results take turns, and are charged to the connection until
+ * they are sent. One that exceeds the listener's memory is replaced with an error. `length` is about a result's size in bytes.
  *
- * @throws If the client does not read its results, or one write exceeds the listener's memory. The caller must end the response.
+ * @throws If the client does not read its results. The caller must end the response.
  */
 export async function runBatch<Item, Result extends { readonly length: number }>(
   items: readonly Item[],
   connection: BatchConnection<Result>,
   handle: RequestHandler,
-  serveItem: (item: Item, context: BatchItemContext) => Promise<Result>,
+  { serveItem, buildErrorResult }: BatchProtocol<Item, Result>,
 ): Promise<void> {
   const running = new Set<AbortController>();
   const disconnected = once(connection.signal, 'abort').then(() => {
@@ -53,12 +68,11 @@ export async function runBatch<Item, Result extends { readonly length: number }>
   const ready: Result[] = [];
   let unsentCount = items.length;
   let sent = Promise.resolve();
+  let exemption: Disposable | undefined;
   const sendNext = async (): Promise<void> => {
     await setImmediate();
     if (connection.signal.aborted) return;
-    const { results, bytes } = takeResults(ready);
-    using reservation = connection.reserve();
-    reservation.grow(Math.max(0, bytes - results.length * requestOverheadBytes));
+    const results = takeResults(ready);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     unsentCount -= results.length;
     connection.write(results, unsentCount === 0, resolve);
@@ -73,7 +87,7 @@ export async function runBatch<Item, Result extends { readonly length: number }>
     const controller = new AbortController();
     if (connection.signal.aborted) controller.abort();
     running.add(controller);
-    const result = await serveItem(item, {
+    let result = await serveItem(item, {
       index,
       handle: (request) => {
         connection.authenticate(request.token);
@@ -82,22 +96,40 @@ export async function runBatch<Item, Result extends { readonly length: number }>
       },
     });
     running.delete(controller);
+    const extraBytes = result.length - requestOverheadBytes;
+    if (
+      extraBytes > 0 &&
+      (exemption ??= connection.tryTakeExemption()) === undefined &&
+      !tryGrow(reservation, extraBytes)
+    )
+      result = buildErrorResult(index, droppedResult);
     if (ready.push(result) === 1) sent = sent.then(sendReady);
     await sent;
   };
-  await Promise.all(items.map(run));
+  const runs = items.map(run);
+  // Items can outlast a failure of the batch.
+  void Promise.allSettled(runs).then(() => exemption?.[Symbol.dispose]());
+  await Promise.all(runs);
+}
+
+function tryGrow(reservation: MemoryReservation, bytes: number): boolean {
+  try {
+    reservation.grow(bytes);
+    return true;
+  } catch (error) {
+    if (error instanceof LockstepError) return false;
+    throw error;
+  }
 }
 
 /** Removes the first result, and the following ones that fit into the same write. */
-function takeResults<Result extends { readonly length: number }>(
-  ready: Result[],
-): { readonly results: readonly Result[]; readonly bytes: number } {
+function takeResults<Result extends { readonly length: number }>(ready: Result[]): readonly Result[] {
   let [count, bytes] = [0, 0];
   for (const { length } of ready) {
     if (count > 0 && bytes + length > batchWriteBytesMax) break;
     [count, bytes] = [count + 1, bytes + length];
   }
-  return { results: ready.splice(0, count), bytes };
+  return ready.splice(0, count);
 }
 
 const slowReader = 'the client did not read the results of its batch in time';

@@ -13,6 +13,7 @@ import {
   runBatch,
 } from '../batch.ts';
 import type { ConnectionTracker } from '../connection-tracker.ts';
+import { toGrpcError } from './grpc-error.ts';
 import { type GrpcCall, type GrpcMessage, parseGrpcCallMetadata } from './grpc-request.ts';
 import { type GrpcStreamCallbacks, rejectGrpcCall } from './grpc-streams.ts';
 import { answerUnaryCall, type UnaryMethod } from './grpc-unary.ts';
@@ -58,11 +59,15 @@ export async function serveGrpcBatch(listener: GrpcBatchListener, stream: BatchS
       {
         signal: cancelled.signal,
         reserve: () => connections.reserve(remote),
+        tryTakeExemption: () => connections.tryTakeExemption(),
         authenticate: (token) => connections.authenticate(remote, token),
         write: (results, _isLast, onSent) => stream.write({ results: results.map(({ message }) => message) }, onSent),
       },
       listener.handle,
-      (item, context) => serveItem(itemListener, stream, item, context),
+      {
+        serveItem: (item, context) => serveItem(itemListener, stream, item, context),
+        buildErrorResult: (index, error) => toErrorResult(index, toGrpcError(error, '')),
+      },
     );
     stream.end();
   } catch (error) {
@@ -123,7 +128,10 @@ async function serveItem(
     const response = method.codec.responseSerialize(answer.message);
     return { message: { index, response }, length: response.length };
   }
-  const { code, details, metadata: trailers } = answer.error;
-  const [encoded] = trailers.get('grpc-status-details-bin');
+  return toErrorResult(index, answer.error);
+}
+
+function toErrorResult(index: number, { code, details, metadata }: ReturnType<typeof toGrpcError>): Result {
+  const [encoded] = metadata.get('grpc-status-details-bin');
   return { message: { index, code, message: details, status_details: encoded }, length: 3 * details.length };
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
 import { batchBytesMax, batchItemsMax } from '../limits.ts';
 import { type HttpListenerOptions, startHttpListener } from './http-server.ts';
@@ -155,11 +155,26 @@ test('encodes large results only as the client reads them', async () => {
   expect(lines.map(({ status }) => status)).toEqual(Array(8).fill(200));
 });
 
-test('closes a connection whose result exceeds the memory for unauthenticated clients', async () => {
-  const data = { value: 'x'.repeat(5 * 1024 * 1024) };
-  const { open } = await start({
-    threadCount: 8,
-    handle: async () => ({ kind: 'reply', requestId: '', reply: { data } }),
+describe('while another client reads none of its large results', () => {
+  const data = { value: 'x'.repeat(1024 * 1024) };
+  const sendBeside = async (headers: object): Promise<readonly Line[]> => {
+    const { open, send } = await start({
+      threadCount: 16,
+      callers: { isAlive: () => true, catchUp: () => Promise.resolve() },
+      handle: async () => ({ kind: 'reply', requestId: '', reply: { data } }),
+    });
+    const stalled = await open(Array(32).fill(get('a', { 'x-vault-token': 'a' })));
+    onTestFinished(() => void stalled.destroy());
+    return await send(Array(32).fill(get('a', headers)));
+  };
+
+  test("drops the results that exceed the listener's memory, and reports their outcome as unknown", async () => {
+    const statuses = (await sendBeside({ 'x-vault-token': 'b' })).map(({ status }) => status);
+    expect(new Set(statuses)).toEqual(new Set([200, 409]));
+    expect(statuses.filter((status) => status === 200).length).toBeLessThanOrEqual(16);
   });
-  await expect(open([get('a')])).rejects.toThrow('socket hang up');
+
+  test('closes a connection whose results exceed the memory for unauthenticated clients', async () => {
+    await expect(sendBeside({})).rejects.toThrow('socket hang up');
+  });
 });

@@ -16,7 +16,7 @@ import {
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { parseJsonObject } from '../json-body.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
-import { buildReply, type HttpReply, jsonContentType } from './http-reply.ts';
+import { buildReply, type HttpReply, jsonContentType, toHttpReply } from './http-reply.ts';
 import {
   describeRejectedRequest,
   parseMediaType,
@@ -86,7 +86,10 @@ export function serveHttpBatch(
     batch.items,
     { ...connection, write: (results, isLast, onSent) => connection.write(results.map(formatLine), isLast, onSent) },
     listener.handle,
-    (item, context) => serveItem(listener, batch, item, context),
+    {
+      serveItem: (item, context) => serveItem(listener, batch, item, context),
+      buildErrorResult: (index, error) => buildResult(index, toHttpReply('read', '', error), listener.stateIndex),
+    },
   );
 }
 
