@@ -67,8 +67,13 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
   const counts = (item: ContainmentItem): boolean =>
     (item.kind === 'entity' || mayGrantAccess(runtime, item)) &&
     !isSpared(runtime, containment, item.lastUsedMs || containment.blockedMs);
-  const mayControlIssuer = (await filterYielding(found.items, counts)).length > 0;
-  if (found.problems.length === 0 && !mayControlIssuer) return [];
+  const counted = await filterYielding(found.items, counts);
+  if (found.problems.length === 0 && counted.length === 0) return [];
+  // A listed entity outside the namespace has a containment of its own.
+  const mayControlIssuer = counted.some(({ kind, namespace }) => {
+    const home = kind === 'entity' ? findScope(runtime, NamespaceId(namespace)) : undefined;
+    return home === undefined || isWithin(home, scope.id);
+  });
   const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
   const isTrusted =
     (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys)) ||
