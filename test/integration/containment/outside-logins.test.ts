@@ -130,6 +130,7 @@ describe('a credential of the AWS engine', () => {
     '<AccessKeyId>ASIAEXAMPLE</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>';
   const account = 'arn:aws:iam::123456789012';
   const identity = `<Arn>${account}:user/app</Arn><UserId>AIDAAPP</UserId><Account>123456789012</Account>`;
+  const sts = new STSClient({ region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } });
   /** Accepts every request to STS and IAM. */
   const aws = createServer((request, response) => void respond(request, response));
 
@@ -151,13 +152,12 @@ describe('a credential of the AWS engine', () => {
   const dismiss = async (client: Client, principal: string, items: string): Promise<number> =>
     (await client.send('sys/containment/dismiss', { principal, items })).status;
 
-  async function logIn(mount: string): Promise<void> {
+  async function logIn(mount: string): Promise<Client> {
     await root.ask(`sys/auth/${mount}`, { type: 'aws' });
     await root.ask(`auth/${mount}/config/client`, getConfig());
     const role = { bound_iam_principal_arn: `${account}:*`, resolve_aws_unique_ids: false, token_policies: 'all' };
     await root.ask(`auth/${mount}/role/app`, role);
-    const sts = new STSClient({ region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } });
-    await root.obtain(`auth/${mount}/login`, await signAwsLogin(sts, { role: 'app' }));
+    return await root.obtain(`auth/${mount}/login`, await signAwsLogin(sts, { role: 'app' }));
   }
 
   beforeAll(async () => {
@@ -210,5 +210,38 @@ describe('a credential of the AWS engine', () => {
     node.advance(3 * hourMs);
     await logIn('newer');
     expect((await root.readStatus('expired')).is_resolved).toBe(true);
+  });
+
+  describe('or a signature, whose mount was deleted before the containment', () => {
+    // A login with static keys would require a root token by itself.
+    beforeEach(async () => {
+      for (const path of Object.keys(await root.ask<object>('sys/auth')))
+        if (!['token/', 'approle/', 'userpass/'].includes(path)) await root.ask(`sys/auth/${path}`, 'DELETE');
+    });
+
+    test('counts at an AWS login of an ancestor', async () => {
+      const { team } = await signInTenant('hidden');
+      const { port } = aws.address() as AddressInfo;
+      await root.ask('sys/config/namespace-access/hidden', { allowed_addresses: [`127.0.0.1/32:${port}`] });
+      await team.ask('sys/mounts/aws', { type: 'aws' });
+      await team.ask('aws/config/root', getConfig());
+      await team.ask('aws/roles/app', { credential_type: 'assumed_role', role_arns: `${account}:role/app` });
+      await (await team.enroll('host')).ask('aws/sts/app');
+      const backdoor = (await logIn('hidden')).with({ namespace: 'hidden/' });
+      await backdoor.ask('sys/mounts/aws', 'DELETE');
+      await team.contain('host');
+      expect.soft(await dismissAll(backdoor, 'host')).toBe(403);
+      expect((await team.readStatus('host')).is_resolved).toBe(false);
+    });
+
+    test('counts at a login that was disabled too', async () => {
+      const { team, jwt } = await signInTenant('both');
+      await trustKey('both', team);
+      const backdoor = await (await root.obtain('auth/both/login', { role: 'any', jwt })).hire('backdoor-both');
+      for (const path of ['both/sys/mounts/transit', 'sys/auth/both']) await backdoor.ask(path, 'DELETE');
+      await team.contain('admin');
+      expect.soft(await dismissAll(backdoor.with({ namespace: 'both/' }), 'admin')).toBe(403);
+      expect((await team.readStatus('admin')).is_resolved).toBe(false);
+    });
   });
 });

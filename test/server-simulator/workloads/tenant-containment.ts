@@ -75,6 +75,7 @@ async function dismissFromOutside(world: World, random: SeededRandom, name: stri
   const [{ call, write, remove }, sentMs] = [world, performance.now()];
   const principal = `token:${await logInWithTransit(world, name)}`;
   const removed = random.pick(['', `sys/auth/${name}`, `auth/${name}/role/any`]);
+  if (random.chance(0.3)) await remove('sys/mounts/transit', {}, { namespace: name });
   if (removed !== '') await remove(removed, {}, inRoot);
   const token = (await write('auth/token/create', { policies: namespace }, inRoot)).auth.client_token;
   await write('sys/containment/contain', { principal }, { namespace: name, token });
