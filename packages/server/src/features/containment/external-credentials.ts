@@ -20,6 +20,9 @@ import { scanUnlinkedLogins } from './unlinked-logins.ts';
 /** The paths of the items for the logins in the principal's namespace and its descendants, and for all others. */
 const externalLoginPaths = { inside: 'auth/*/login', outside: '(other namespace)/auth/*/login' } as const;
 
+/** The auth methods that may accept a credential from an unknown engine. */
+const externalMethods = ['aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc', 'spiffe'];
+
 export const isExternalLoginItem = ({ kind, path }: ContainmentItem): boolean =>
   kind === 'entity' && path.endsWith(externalLoginPaths.inside);
 
@@ -93,6 +96,11 @@ export function listAcceptingNamespaces(runtime: StateReader, item: ContainmentI
   );
 }
 
+/** Reports whether an ancestor of a namespace has an auth method that may accept a credential from an unknown engine. */
+export function hasAcceptingAncestor(runtime: StateReader, { ancestors }: Scope): boolean {
+  return ancestors.some((id) => hasAcceptingMount(runtime, readScope(runtime, id), new Set(externalMethods)));
+}
+
 function hasAcceptingMount(runtime: StateReader, { mounts }: Scope, kinds: ReadonlySet<string>): boolean {
   return readMountTable(getRoutingState(runtime, mounts)).mounts.some(
     ({ path, kind, plugin }) => path.startsWith('auth/') && (plugin !== undefined || kinds.has(kind)),
@@ -104,8 +112,7 @@ function listAcceptingMethods(runtime: StateReader, item: ContainmentItem): read
   const engine = findItemMount(runtime, mount)?.engine;
   // A forwarded mount can have any engine, and so can one that was deleted after the scan.
   const isUnknown = engine === undefined && kind === 'change' && !/^(?:auth|cubbyhole|sys)\b/.test(mountPath + path);
-  if (isUnknown || engine === pluginEngines.secret.token)
-    return ['aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc', 'spiffe'];
+  if (isUnknown || engine === pluginEngines.secret.token) return externalMethods;
   const isAws = engine === undefined ? ['aws-session', 'static-account'].includes(kind) : engine.kind === 'aws';
   return isAws && engine?.class !== 'auth' ? ['aws'] : [];
 }

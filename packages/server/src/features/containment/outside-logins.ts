@@ -15,6 +15,7 @@ import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
+import { hasAcceptingAncestor } from './external-credentials.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
 import { findItemMount, type ItemMount } from './items.ts';
 import { getStore, isSpared } from './store.ts';
@@ -70,8 +71,9 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
   if (found.problems.length === 0 && !mayControlIssuer) return [];
   const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
   const isTrusted =
+    (found.hasUsedDeletedMount && hasAcceptingAncestor(runtime, scope)) ||
     (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys)) ||
-    (mayControlIssuer && (await mayHaveEndedTrust(search)));
+    ((mayControlIssuer || found.hasUsedDeletedMount) && (await mayHaveEndedTrust(search)));
   return isTrusted ? [outsideTrustProblem] : [];
 }
 
