@@ -111,6 +111,19 @@ test('the deletion of a mount that only a backdoor used does not hide the trust'
   expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
 });
 
+test('a merged use does not hide the deletion of a key version', async () => {
+  const { team, thief } = await signInTenant('trimmed');
+  await trustKey('trimmed', team);
+  const sizes = Array.from({ length: 100 }, (_, at) => at + 1);
+  for (let base = 0; base < 1000; base += 100)
+    await Promise.all(sizes.map((size) => thief.ask(`transit/random/${base + size}`, {})));
+  await thief.ask('transit/keys/jwt/rotate', {});
+  await thief.ask('transit/keys/jwt/config', { min_decryption_version: 2, min_encryption_version: 2 });
+  await thief.ask('transit/keys/jwt/trim', { min_available_version: 2 });
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+});
+
 test.for([
   ['config', 'auth/config/config', { jwt_validation_pubkeys: [otherKey] }],
   ['role', 'auth/role/role/any', 'DELETE'],
