@@ -81,13 +81,17 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
 async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
   for await (const scope of scanScopes(runtime, tally.scope))
-    for await (const { mount: id = '', path, capability, lastMs } of iterateUsesBelow(runtime, scope, '')) {
+    for await (const { mount: id = '', path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, '')) {
       if (lastMs <= fromMs) continue;
-      if (capability === 'delete' && /^(?:sys\/(?:mounts|namespaces)|identity\/oidc\/key)\//.test(path)) return true;
+      const mayMatch = (prefix: string): boolean => path.startsWith(prefix) || (isMerged && prefix.startsWith(path));
+      if (capability === 'delete' && ['sys/mounts/', 'sys/namespaces/', 'identity/oidc/key/'].some(mayMatch))
+        return true;
       const mount = findItemMount(runtime, id);
       if (mount === undefined || !['pki', 'transit'].includes(mount.engine.kind)) continue;
+      const relative = path.slice(mount.path.length);
+      if (isMerged && !['read', 'list'].includes(capability) && /^(?:keys\/|$)/.test(relative)) return true;
       const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
-      if (pattern.test(path.slice(mount.path.length))) return true;
+      if (pattern.test(relative)) return true;
     }
   return false;
 }
