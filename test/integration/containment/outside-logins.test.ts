@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { STSClient } from '@aws-sdk/client-sts';
 import { signAwsLogin } from '@lockstep/client';
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
@@ -256,5 +257,17 @@ describe('a credential of the AWS engine', () => {
       expect.soft(await dismissAll(backdoor.with({ namespace: 'both/' }), 'admin')).toBe(403);
       expect((await team.readStatus('admin')).is_resolved).toBe(false);
     });
+  });
+
+  test('lists a login after a rewind, also as an entity from the wrong time', async () => {
+    const errorMs = 400 * hourMs;
+    node.advance(errorMs);
+    await logIn('rewound');
+    node.clockErrorMs = -errorMs;
+    await withProofFile(node.config.dataDirectory, (key) => root.ask('sys/time/rewind', { key }));
+    const leaked = await root.enroll('rewound');
+    await leaked.ask('aws/sts/app');
+    await root.obtain('auth/rewound/login', await signAwsLogin(sts, { role: 'app' }));
+    expect(listPaths((await root.contain(leaked.token)).review)).toContain('auth/*/login');
   });
 });
