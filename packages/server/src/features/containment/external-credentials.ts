@@ -1,6 +1,5 @@
 // An AWS credential or a plugin's account can log in without a link, and its token can outlast it.
 // See "External credentials" in docs/design/containment.md.
-import { readEntity } from '@lockstep/auth/identity/read-identity';
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
@@ -9,12 +8,12 @@ import { pluginEngines } from '../../apply/plugins/engine.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getRoutingState, getTenantId, isWithin, readScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { findOperatorScope } from './authority.ts';
 import { createItem, findItemMount } from './items.ts';
 import { recordsPerSearchMax } from './limits.ts';
-import { findContainmentScope } from './store.ts';
+import { findContainmentScope, findEntityCreationMs } from './store.ts';
 import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
 /** The paths of the items for the logins in the principal's namespace and its descendants, and for all others. */
@@ -68,8 +67,7 @@ export async function findExternalCredentialLogins(
       const isInside = home.id === rootNamespace || tenant === getTenantId(home);
       if (isInside || top.id === rootNamespace) found.add(isInside);
     } else if (isWithin(scope, top.id) || isWithin(top, scope.id)) {
-      const entity = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId);
-      if ((entity?.createdMs ?? 0) <= endMs) add(scope);
+      if (findEntityCreationMs(runtime, scope, caller.entityId) <= endMs) add(scope);
     }
   }
   return [...found].map((isInside) => {

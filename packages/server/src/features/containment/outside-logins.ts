@@ -1,5 +1,4 @@
 // Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
-import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -10,7 +9,7 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
@@ -18,7 +17,7 @@ import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
 import { hasAcceptingAncestor } from './external-credentials.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
 import { findItemMount, type ItemMount } from './items.ts';
-import { getStore, isSpared } from './store.ts';
+import { findEntityCreationMs, getStore, isSpared } from './store.ts';
 import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
 export const outsideTrustProblem =
@@ -110,8 +109,7 @@ async function mayHaveEndedTrust({ runtime, tally }: ItemSearch): Promise<boolea
     const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(runtime, scope, mount));
     changesByMount.set(mount.id, changes);
     const changedMs = Math.max(changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
-    const entity = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId);
-    if (changedMs > Math.max(0, fromMs, entity?.createdMs ?? 0)) return true;
+    if (changedMs > Math.max(fromMs, findEntityCreationMs(runtime, scope, caller.entityId))) return true;
   }
   return false;
 }

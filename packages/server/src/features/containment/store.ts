@@ -1,3 +1,4 @@
+import { readEntity } from '@lockstep/auth/identity/read-identity';
 import type { ContainmentFact } from '@lockstep/auth/token/containment/apply';
 import {
   containmentPrefix,
@@ -39,6 +40,12 @@ export function findContainmentScope(runtime: Pick<StateReader, 'state'>, { key 
 /** Reports whether a recorded use, with the time `lastMs`, certainly lies in the period that `since` spares. */
 export function isSpared({ time }: StateReader, { sparedUntilMs, blockedMs }: Containment, lastMs: number): boolean {
   return Math.min(blockedMs, lastMs + useResolutionMs + time.offsetMs) <= sparedUntilMs;
+}
+
+/** Returns the earliest cluster time at which an entity may have been created, or 0. A rewind does not correct its record. */
+export function findEntityCreationMs(runtime: StateReader, { mounts }: Scope, id: string): number {
+  const createdMs = readEntity(getScanState(runtime, mounts.identity), id)?.createdMs ?? 0;
+  return Math.max(0, createdMs - runtime.time.offsetMs);
 }
 
 /** Yields the containments of one namespace or of all, in the order of their keys. */

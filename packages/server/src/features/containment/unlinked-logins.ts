@@ -29,7 +29,8 @@ export async function* scanUnlinkedLogins(
   limit = Infinity,
 ): AsyncGenerator<UnlinkedLogin | 'unknown'> {
   const [state, listUseKeys] = [getUsesState(runtime), createUseKeyLister(runtime)];
-  const isRecent = (key: string): boolean => (readStoredUse(state, key)?.lastMs ?? 0) + useResolutionMs > createdMs;
+  const fromMs = createdMs - runtime.time.offsetMs;
+  const isRecent = (key: string): boolean => (readStoredUse(state, key)?.lastMs ?? 0) + useResolutionMs > fromMs;
   let count = 0;
   for await (const caller of iterateCallers(runtime)) {
     if (++count > limit) return yield 'unknown';
