@@ -1,7 +1,7 @@
 // Background jobs continue although a tenant's records are large, or cannot be revoked.
 import { parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
 import { readTokenRecordByValue } from '@lockstep/auth/token/lookup';
-import { MountId } from '@lockstep/contract/ids';
+import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { leaseCodec, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
@@ -12,6 +12,7 @@ import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ContainmentScanner } from '@lockstep/server/features/containment/scanner';
 import { iterateDeletedLogins } from '@lockstep/server/features/inventory/uses/read-uses';
+import { getRoutingState, readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
 import { tryRecordInBatches } from '@lockstep/server/request/batches';
@@ -166,4 +167,27 @@ test("a tenant's deleted namespaces share the range reads of a search for logins
   for await (const { caller } of iterateDeletedLogins(runtime)) found.push(caller.id);
   expect(found).toHaveLength(600);
   expect(node.state.operations.list - before).toBeLessThan(100);
+});
+
+test("a scan reads a namespace's uses once, however many of its auth mounts have logins", async () => {
+  for (const name of ['crowded', 'contained']) await write(`sys/namespaces/${name}`);
+  const { id: namespace = '' } = (await ask({ operation: 'read', path: 'sys/namespaces/crowded' })).data ?? {};
+  const scope = readScope(runtime, NamespaceId(String(namespace)));
+  for (let at = 0; at < 20; at++) await write(`crowded/sys/auth/jwt${at}`, { type: 'jwt' });
+  const use = { ...storedUseCodec.initial, namespace: scope.id, capability: 'read', lastMs: 2 ** 41 };
+  for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts) {
+    const caller = { ...useCallerCodec.initial, id, namespace: scope.id, loginMount: id };
+    const uses = Array.from({ length: 50 }, (_, at) => ({ ...use, path: `sys/policy/${at}` }));
+    const callers = [{ caller, tenant: scope.id, uses }];
+    const fact = usesFacts.encode({ type: 'usesRecorded', callers, limits: useLimits });
+    await record([{ mount: clusterMounts.uses, factVersion, fact }]);
+  }
+  const token = (await write('contained/auth/token/create', { policies: ['admin'] })).auth?.clientToken ?? '';
+  const policy = 'path "*" { capabilities = ["create", "update"] }';
+  await write('contained/sys/policy/admin', { policy });
+  await node.send({ operation: 'write', path: 'contained/sys/policy/planted', data: { policy }, token });
+  await write('contained/sys/containment/contain', { principal: token });
+  const before = node.state.operations.get;
+  await scan();
+  expect(node.state.operations.get - before).toBeLessThan(40_000);
 });
