@@ -13,7 +13,7 @@ import { scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
-import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
+import { iterateUsesBelow, iterateUsesOfMount } from '../inventory/uses/read-uses.ts';
 import { hasAcceptingAncestor } from './external-credentials.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
 import { findItemMount, type ItemMount } from './items.ts';
@@ -121,7 +121,7 @@ async function findTrustChanges(
   mount: ItemMount,
 ): Promise<ReadonlyMap<string, number>> {
   const changes = new Map<string, number>();
-  for await (const { path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
+  for await (const { path, capability, isMerged, lastMs } of iterateUsesOfMount(runtime, scope, mount.id)) {
     if (!['create', 'update', 'patch', 'delete'].includes(capability)) continue;
     const [folder, name = ''] = path
       .slice(mount.path.length)

@@ -96,6 +96,11 @@ export async function* iterateUsesBelow(runtime: Runtime, scope: Scope, prefix: 
       if (`${use.path}/`.startsWith(prefix) || (use.isMerged && prefix.startsWith(use.path))) yield use;
 }
 
+/** Yields the uses that a mount has served itself, without the forwarded ones. */
+export function iterateUsesOfMount(runtime: Runtime, scope: Scope, id: MountId): AsyncGenerator<Use> {
+  return iterateUses(runtime, mountUsesPrefix(scope.id, id));
+}
+
 /** Yields a caller's uses in all namespaces. */
 export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<Use> {
   const prefix = callerIndexPrefix(id);
