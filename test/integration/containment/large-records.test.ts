@@ -171,8 +171,8 @@ test("a tenant's deleted namespaces share the range reads of a search for logins
 
 test("a scan reads a namespace's uses once, however many of its auth mounts have logins", async () => {
   for (const name of ['crowded', 'contained']) await write(`sys/namespaces/${name}`);
-  const { id: namespace = '' } = (await ask({ operation: 'read', path: 'sys/namespaces/crowded' })).data ?? {};
-  const scope = readScope(runtime, NamespaceId(String(namespace)));
+  const { data } = await ask({ operation: 'read', path: 'sys/namespaces/crowded' });
+  const scope = readScope(runtime, NamespaceId(Object(data).id));
   for (let at = 0; at < 20; at++) await write(`crowded/sys/auth/jwt${at}`, { type: 'jwt' });
   const use = { ...storedUseCodec.initial, namespace: scope.id, capability: 'read', lastMs: 2 ** 41 };
   for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts) {
