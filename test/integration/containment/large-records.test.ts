@@ -173,7 +173,8 @@ test("a scan reads a namespace's uses once, however many of its auth mounts have
   for (const name of ['crowded', 'contained']) await write(`sys/namespaces/${name}`);
   const { data } = await ask({ operation: 'read', path: 'sys/namespaces/crowded' });
   const scope = readScope(runtime, NamespaceId(Object(data).id));
-  for (let at = 0; at < 20; at++) await write(`crowded/sys/auth/jwt${at}`, { type: 'jwt' });
+  for (let at = 0; at < 20; at++) await write(`crowded/sys/auth/login${at}`, { type: 'spiffe' });
+  for (let at = 0; at < 5; at++) await write(`crowded/sys/mounts/issuer${at}`, { type: 'spiffe' });
   const use = { ...storedUseCodec.initial, namespace: scope.id, capability: 'read', lastMs: 2 ** 41 };
   for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts) {
     const caller = { ...useCallerCodec.initial, id, namespace: scope.id, loginMount: id };
