@@ -101,6 +101,7 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs;
   if (readEvidence(runtime, rootScope, flush).gaps.some(({ toMs }) => toMs >= fromMs)) return true;
   const changesByMount = new Map<string, ReadonlyMap<string, number>>();
+  const federationsMs = new Map<string, number>();
   for await (const login of scanUnlinkedLogins(runtime, tally.containment)) {
     if (login === 'unknown') return true;
     const { caller, scope, mount } = login;
@@ -110,7 +111,11 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
     if (mount.engine.inventory?.edges?.findTrust === undefined) continue;
     const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(runtime, scope, mount));
     changesByMount.set(mount.id, changes);
-    const changedMs = Math.max(changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
+    const isSpiffe = mount.engine.kind === 'spiffe';
+    if (isSpiffe && !federationsMs.has(scope.id))
+      federationsMs.set(scope.id, await findFederationChangeMs(runtime, scope));
+    const federationMs = isSpiffe ? (federationsMs.get(scope.id) ?? 0) : 0;
+    const changedMs = Math.max(federationMs, changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
     if (changedMs > Math.max(fromMs, findEntityCreationMs(runtime, scope, caller.entityId))) return true;
   }
   return false;
@@ -122,7 +127,7 @@ async function findTrustChanges(
   scope: Scope,
   mount: ItemMount,
 ): Promise<ReadonlyMap<string, number>> {
-  const changes = new Map([['', mount.engine.kind === 'spiffe' ? await findFederationChangeMs(runtime, scope) : 0]]);
+  const changes = new Map<string, number>();
   for await (const { path, capability, isMerged, lastMs } of iterateUsesOfMount(runtime, scope, mount.id)) {
     if (!isChange(capability)) continue;
     const [folder, name = ''] = path
@@ -141,10 +146,12 @@ async function findTrustChanges(
 /** Returns the latest time at which a namespace's federation may have changed, also by the deletion of its mount, or 0. */
 async function findFederationChangeMs(runtime: StateReader, scope: Scope): Promise<number> {
   let changedMs = 0;
-  const mounts = listItemMounts(runtime, scope).filter(({ engine }) => engine.kind === 'spiffe');
-  for (const prefix of ['sys/mounts/', ...mounts.map(({ path }) => `${path}federation/`)])
-    for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, prefix))
-      if (prefix === 'sys/mounts/' ? capability === 'delete' : isChange(capability))
+  for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, 'sys/mounts/'))
+    if (capability === 'delete') changedMs = Math.max(changedMs, lastMs + useResolutionMs);
+  // A merged use can have the mount's own path.
+  for (const mount of listItemMounts(runtime, scope).filter(({ engine }) => engine.kind === 'spiffe'))
+    for await (const { path, capability, lastMs } of iterateUsesOfMount(runtime, scope, mount.id))
+      if (isChange(capability) && (path === mount.path || path.startsWith(`${mount.path}federation/`)))
         changedMs = Math.max(changedMs, lastMs + useResolutionMs);
   return changedMs;
 }
