@@ -8,6 +8,7 @@ import { STSClient } from '@aws-sdk/client-sts';
 import { signAwsLogin } from '@lockstep/client';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { createGap } from '@lockstep/server/apply/inventory/coverage';
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
@@ -113,6 +114,19 @@ test('the deletion of a mount that only a backdoor used does not hide the trust'
   expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
 });
 
+test('a merged use does not hide the deletion of a key version', async () => {
+  const { team, thief } = await signInTenant('trimmed');
+  await trustKey('trimmed', team);
+  const sizes = Array.from({ length: 100 }, (_, at) => at + 1);
+  for (let base = 0; base < 1000; base += 100)
+    await Promise.all(sizes.map((size) => thief.ask(`transit/random/${base + size}`, {})));
+  await thief.ask('transit/keys/jwt/rotate', {});
+  await thief.ask('transit/keys/jwt/config', { min_decryption_version: 2, min_encryption_version: 2 });
+  await thief.ask('transit/keys/jwt/trim', { min_available_version: 2 });
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+});
+
 test.for([
   ['config', 'auth/config/config', { jwt_validation_pubkeys: [otherKey] }],
   ['role', 'auth/role/role/any', 'DELETE'],
@@ -150,11 +164,20 @@ test('a login that ends its federation before the containment still counts', asy
   expect(await dismissAll(backdoor.with({ namespace: 'federated/' }), 'admin')).toBe(403);
 });
 
+test('a gap outside the namespace counts as such a login', async () => {
+  const { team } = await signInTenant('gap');
+  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
+  node.runtime.uses.queue.addGap({ tenant: rootNamespace, gap: createGap('overload', nowMs, nowMs) });
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+});
+
 describe('a credential of the AWS engine', () => {
   const key =
     '<AccessKeyId>ASIAEXAMPLE</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>';
   const account = 'arn:aws:iam::123456789012';
   const identity = `<Arn>${account}:user/app</Arn><UserId>AIDAAPP</UserId><Account>123456789012</Account>`;
+  const sts = new STSClient({ region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } });
   /** Accepts every request to STS and IAM. */
   const aws = createServer((request, response) => void respond(request, response));
 
@@ -176,13 +199,12 @@ describe('a credential of the AWS engine', () => {
   const dismiss = async (client: Client, principal: string, items: string): Promise<number> =>
     (await client.send('sys/containment/dismiss', { principal, items })).status;
 
-  async function logIn(mount: string): Promise<void> {
+  async function logIn(mount: string): Promise<Client> {
     await root.ask(`sys/auth/${mount}`, { type: 'aws' });
     await root.ask(`auth/${mount}/config/client`, getConfig());
     const role = { bound_iam_principal_arn: `${account}:*`, resolve_aws_unique_ids: false, token_policies: 'all' };
     await root.ask(`auth/${mount}/role/app`, role);
-    const sts = new STSClient({ region: 'us-east-1', credentials: { accessKeyId: 'a', secretAccessKey: 'b' } });
-    await root.obtain(`auth/${mount}/login`, await signAwsLogin(sts, { role: 'app' }));
+    return await root.obtain(`auth/${mount}/login`, await signAwsLogin(sts, { role: 'app' }));
   }
 
   beforeAll(async () => {
@@ -236,13 +258,49 @@ describe('a credential of the AWS engine', () => {
     await logIn('newer');
     expect((await root.readStatus('expired')).is_resolved).toBe(true);
   });
-});
 
-// This test comes last, because its gap would make the evidence of the others incomplete.
-test('a gap outside the namespace counts as such a login', async () => {
-  const { team } = await signInTenant('gap');
-  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
-  node.runtime.uses.queue.addGap({ tenant: rootNamespace, gap: createGap('overload', nowMs, nowMs) });
-  await team.contain('admin');
-  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+  describe('or a signature, whose mount was deleted before the containment', () => {
+    // A login with static keys would require a root token by itself.
+    beforeEach(async () => {
+      for (const path of Object.keys(await root.ask<object>('sys/auth')))
+        if (!['token/', 'approle/', 'userpass/'].includes(path)) await root.ask(`sys/auth/${path}`, 'DELETE');
+    });
+
+    test('counts at an AWS login of an ancestor', async () => {
+      const { team } = await signInTenant('hidden');
+      const { port } = aws.address() as AddressInfo;
+      await root.ask('sys/config/namespace-access/hidden', { allowed_addresses: [`127.0.0.1/32:${port}`] });
+      await team.ask('sys/mounts/aws', { type: 'aws' });
+      await team.ask('aws/config/root', getConfig());
+      await team.ask('aws/roles/app', { credential_type: 'assumed_role', role_arns: `${account}:role/app` });
+      await (await team.enroll('host')).ask('aws/sts/app');
+      const backdoor = (await logIn('hidden')).with({ namespace: 'hidden/' });
+      await backdoor.ask('sys/mounts/aws', 'DELETE');
+      await team.contain('host');
+      expect.soft(await dismissAll(backdoor, 'host')).toBe(403);
+      expect((await team.readStatus('host')).is_resolved).toBe(false);
+    });
+
+    test('counts at a login that was disabled too', async () => {
+      const { team, jwt } = await signInTenant('both');
+      await trustKey('both', team);
+      const backdoor = await (await root.obtain('auth/both/login', { role: 'any', jwt })).hire('backdoor-both');
+      for (const path of ['both/sys/mounts/transit', 'sys/auth/both']) await backdoor.ask(path, 'DELETE');
+      await team.contain('admin');
+      expect.soft(await dismissAll(backdoor.with({ namespace: 'both/' }), 'admin')).toBe(403);
+      expect((await team.readStatus('admin')).is_resolved).toBe(false);
+    });
+  });
+
+  test('lists a login after a rewind, also as an entity from the wrong time', async () => {
+    const errorMs = 400 * hourMs;
+    node.advance(errorMs);
+    await logIn('rewound');
+    node.clockErrorMs = -errorMs;
+    await withProofFile(node.config.dataDirectory, (key) => root.ask('sys/time/rewind', { key }));
+    const leaked = await root.enroll('rewound');
+    await leaked.ask('aws/sts/app');
+    await root.obtain('auth/rewound/login', await signAwsLogin(sts, { role: 'app' }));
+    expect(listPaths((await root.contain(leaked.token)).review)).toContain('auth/*/login');
+  });
 });

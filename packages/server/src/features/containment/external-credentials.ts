@@ -1,6 +1,5 @@
 // An AWS credential or a plugin's account can log in without a link, and its token can outlast it.
 // See "External credentials" in docs/design/containment.md.
-import { readEntity } from '@lockstep/auth/identity/read-identity';
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
@@ -9,16 +8,19 @@ import { pluginEngines } from '../../apply/plugins/engine.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getRoutingState, getTenantId, isWithin, readScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { findOperatorScope } from './authority.ts';
 import { createItem, findItemMount } from './items.ts';
 import { recordsPerSearchMax } from './limits.ts';
-import { findContainmentScope } from './store.ts';
+import { findContainmentScope, findEntityCreationMs } from './store.ts';
 import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
 /** The paths of the items for the logins in the principal's namespace and its descendants, and for all others. */
 const externalLoginPaths = { inside: 'auth/*/login', outside: '(other namespace)/auth/*/login' } as const;
+
+/** The auth methods that may accept a credential from an unknown engine. */
+const externalMethods = ['aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc', 'spiffe'];
 
 export const isExternalLoginItem = ({ kind, path }: ContainmentItem): boolean =>
   kind === 'entity' && path.endsWith(externalLoginPaths.inside);
@@ -65,8 +67,7 @@ export async function findExternalCredentialLogins(
       const isInside = home.id === rootNamespace || tenant === getTenantId(home);
       if (isInside || top.id === rootNamespace) found.add(isInside);
     } else if (isWithin(scope, top.id) || isWithin(top, scope.id)) {
-      const entity = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId);
-      if ((entity?.createdMs ?? 0) <= endMs) add(scope);
+      if (findEntityCreationMs(runtime, scope, caller.entityId) <= endMs) add(scope);
     }
   }
   return [...found].map((isInside) => {
@@ -93,6 +94,11 @@ export function listAcceptingNamespaces(runtime: StateReader, item: ContainmentI
   );
 }
 
+/** Reports whether an ancestor of a namespace has an auth method that may accept a credential from an unknown engine. */
+export function hasAcceptingAncestor(runtime: StateReader, { ancestors }: Scope): boolean {
+  return ancestors.some((id) => hasAcceptingMount(runtime, readScope(runtime, id), new Set(externalMethods)));
+}
+
 function hasAcceptingMount(runtime: StateReader, { mounts }: Scope, kinds: ReadonlySet<string>): boolean {
   return readMountTable(getRoutingState(runtime, mounts)).mounts.some(
     ({ path, kind, plugin }) => path.startsWith('auth/') && (plugin !== undefined || kinds.has(kind)),
@@ -104,8 +110,7 @@ function listAcceptingMethods(runtime: StateReader, item: ContainmentItem): read
   const engine = findItemMount(runtime, mount)?.engine;
   // A forwarded mount can have any engine, and so can one that was deleted after the scan.
   const isUnknown = engine === undefined && kind === 'change' && !/^(?:auth|cubbyhole|sys)\b/.test(mountPath + path);
-  if (isUnknown || engine === pluginEngines.secret.token)
-    return ['aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc', 'spiffe'];
+  if (isUnknown || engine === pluginEngines.secret.token) return externalMethods;
   const isAws = engine === undefined ? ['aws-session', 'static-account'].includes(kind) : engine.kind === 'aws';
   return isAws && engine?.class !== 'auth' ? ['aws'] : [];
 }

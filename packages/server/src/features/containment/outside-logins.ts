@@ -1,5 +1,4 @@
 // Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
-import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -10,15 +9,16 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { readEvidence } from '../inventory/uses/evidence.ts';
-import { iterateUsesBelow } from '../inventory/uses/read-uses.ts';
+import { iterateUsesBelow, iterateUsesOfMount } from '../inventory/uses/read-uses.ts';
+import { hasAcceptingAncestor } from './external-credentials.ts';
 import type { FoundItems, ItemSearch } from './item-finder.ts';
 import { findItemMount, type ItemMount, listItemMounts } from './items.ts';
-import { getStore, isSpared } from './store.ts';
+import { findEntityCreationMs, getStore, isSpared } from './store.ts';
 import { scanUnlinkedLogins } from './unlinked-logins.ts';
 
 export const outsideTrustProblem =
@@ -76,8 +76,9 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
   });
   const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
   const isTrusted =
+    (found.hasUsedDeletedMount && hasAcceptingAncestor(runtime, scope)) ||
     (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys)) ||
-    (mayControlIssuer && (await mayHaveEndedTrust(search)));
+    ((mayControlIssuer || found.hasUsedDeletedMount) && (await mayHaveEndedTrust(search)));
   return isTrusted ? [outsideTrustProblem] : [];
 }
 
@@ -85,13 +86,17 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
 async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
   for await (const scope of scanScopes(runtime, tally.scope))
-    for await (const { mount: id = '', path, capability, lastMs } of iterateUsesBelow(runtime, scope, '')) {
+    for await (const { mount: id = '', path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, '')) {
       if (lastMs <= fromMs) continue;
-      if (capability === 'delete' && /^(?:sys\/(?:mounts|namespaces)|identity\/oidc\/key)\//.test(path)) return true;
+      const mayMatch = (prefix: string): boolean => path.startsWith(prefix) || (isMerged && prefix.startsWith(path));
+      if (capability === 'delete' && ['sys/mounts/', 'sys/namespaces/', 'identity/oidc/key/'].some(mayMatch))
+        return true;
       const mount = findItemMount(runtime, id);
       if (mount === undefined || !['pki', 'transit'].includes(mount.engine.kind)) continue;
+      const relative = path.slice(mount.path.length);
+      if (isMerged && !['read', 'list'].includes(capability) && /^(?:keys\/|$)/.test(relative)) return true;
       const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
-      if (pattern.test(path.slice(mount.path.length))) return true;
+      if (pattern.test(relative)) return true;
     }
   return false;
 }
@@ -101,6 +106,7 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs;
   if (readEvidence(runtime, rootScope, flush).gaps.some(({ toMs }) => toMs >= fromMs)) return true;
   const changesByMount = new Map<string, ReadonlyMap<string, number>>();
+  const federationsMs = new Map<string, number>();
   for await (const login of scanUnlinkedLogins(runtime, tally.containment)) {
     if (login === 'unknown') return true;
     const { caller, scope, mount } = login;
@@ -110,9 +116,12 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
     if (mount.engine.inventory?.edges?.findTrust === undefined) continue;
     const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(runtime, scope, mount));
     changesByMount.set(mount.id, changes);
-    const changedMs = Math.max(changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
-    const entity = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId);
-    if (changedMs > Math.max(0, fromMs, entity?.createdMs ?? 0)) return true;
+    const isSpiffe = mount.engine.kind === 'spiffe';
+    if (isSpiffe && !federationsMs.has(scope.id))
+      federationsMs.set(scope.id, await findFederationChangeMs(runtime, scope));
+    const federationMs = isSpiffe ? (federationsMs.get(scope.id) ?? 0) : 0;
+    const changedMs = Math.max(federationMs, changes.get('') ?? 0, changes.get(caller.role.toLowerCase()) ?? 0);
+    if (changedMs > Math.max(fromMs, findEntityCreationMs(runtime, scope, caller.entityId))) return true;
   }
   return false;
 }
@@ -123,8 +132,8 @@ async function findTrustChanges(
   scope: Scope,
   mount: ItemMount,
 ): Promise<ReadonlyMap<string, number>> {
-  const changes = new Map([['', mount.engine.kind === 'spiffe' ? await findFederationChangeMs(runtime, scope) : 0]]);
-  for await (const { path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, mount.path)) {
+  const changes = new Map<string, number>();
+  for await (const { path, capability, isMerged, lastMs } of iterateUsesOfMount(runtime, scope, mount.id)) {
     if (!isChange(capability)) continue;
     const [folder, name = ''] = path
       .slice(mount.path.length)
@@ -142,10 +151,12 @@ async function findTrustChanges(
 /** Returns the latest time at which a namespace's federation may have changed, also by the deletion of its mount, or 0. */
 async function findFederationChangeMs(runtime: StateReader, scope: Scope): Promise<number> {
   let changedMs = 0;
-  const mounts = listItemMounts(runtime, scope).filter(({ engine }) => engine.kind === 'spiffe');
-  for (const prefix of ['sys/mounts/', ...mounts.map(({ path }) => `${path}federation/`)])
-    for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, prefix))
-      if (prefix === 'sys/mounts/' ? capability === 'delete' : isChange(capability))
+  for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, 'sys/mounts/'))
+    if (capability === 'delete') changedMs = Math.max(changedMs, lastMs + useResolutionMs);
+  // A merged use can have the mount's own path.
+  for (const mount of listItemMounts(runtime, scope).filter(({ engine }) => engine.kind === 'spiffe'))
+    for await (const { path, capability, lastMs } of iterateUsesOfMount(runtime, scope, mount.id))
+      if (isChange(capability) && (path === mount.path || path.startsWith(`${mount.path}federation/`)))
         changedMs = Math.max(changedMs, lastMs + useResolutionMs);
   return changedMs;
 }
