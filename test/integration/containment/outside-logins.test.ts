@@ -164,6 +164,16 @@ test('a login that ends its federation before the containment still counts', asy
   expect(await dismissAll(backdoor.with({ namespace: 'federated/' }), 'admin')).toBe(403);
 });
 
+test("a gap in the tenant's record counts as the deletion of a key", async () => {
+  // The fixture's cert roles have static keys.
+  const { team } = await signInTenant('lost');
+  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
+  const tenant = await root.ask('sys/namespaces/lost', undefined, 'data.id');
+  node.runtime.uses.queue.addGap({ tenant, gap: createGap('overload', nowMs, nowMs) });
+  await team.contain('admin');
+  expect(await dismissAll(team.with({ token: operator.token }), 'admin')).toBe(403);
+});
+
 test('a gap outside the namespace counts as such a login', async () => {
   const { team } = await signInTenant('gap');
   const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);

@@ -71,6 +71,7 @@ async function mayReach(
     for await (const { scope } of iterateUsesOfCaller(runtime, caller))
       if (namespaces.has(scope.id) || ++count > recordsPerSearchMax) return true;
   }
+  if (scopes.length * holders.length > recordsPerSearchMax) return true;
   for (const scope of scopes)
     for (const acl of await listAcls(runtime, holders, scope)) if (acl?.grantsBelow('') === true) return true;
   return false;

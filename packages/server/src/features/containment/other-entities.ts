@@ -1,6 +1,5 @@
 // Finds the other entities as which a contained entity's credential has logged in. They are listed instead of blocked, because
 // clients can share a subject. See "Other entities" in docs/design/containment.md.
-import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -12,7 +11,7 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getTenantId, isNamespaceLive, isWithin, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
 import { type FlushMembers, readEvidence } from '../inventory/uses/evidence.ts';
 import { filterVisibleItems, findOperatorScope } from './authority.ts';
 import { findExternalCredentialLogins } from './external-credentials.ts';
@@ -32,7 +31,7 @@ import {
   listSubjectMounts,
 } from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
-import { findContainmentScope, getStore, isSpared } from './store.ts';
+import { findEntityCreationMs, findContainmentScope, getStore, isSpared } from './store.ts';
 
 /**
  * Searches the recorded logins of the operator's namespace and its descendants.
@@ -109,7 +108,7 @@ export async function findRedefinedLogins(
       const { caller, lastMs } = use;
       if (caller.entityId === '' || [caller, ...caller.linkedEntities].some(isContained)) continue;
       if (lastMs > 0 && lastMs + useResolutionMs + runtime.time.offsetMs <= containment.createdMs) continue;
-      const { createdMs = 0 } = readEntity(getScanState(runtime, scope.mounts.identity), caller.entityId) ?? {};
+      const createdMs = findEntityCreationMs(runtime, scope, caller.entityId);
       // A role's new clients do not count after its review.
       const written = byRole.get(caller.role.toLowerCase()) ?? [];
       if (written.every(({ dismissedMs }) => dismissedMs > 0 && dismissedMs < createdMs)) continue;

@@ -82,9 +82,10 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
   return isTrusted ? [outsideTrustProblem] : [];
 }
 
-/** Reports whether any caller has deleted or overwritten a key, an issuer, a mount or a namespace during the principal's lifetime. */
-async function hasDeletedKey({ runtime, tally }: ItemSearch): Promise<boolean> {
+/** Reports whether any caller may have deleted or overwritten a key, an issuer, a mount or a namespace during the principal's lifetime. */
+async function hasDeletedKey({ runtime, tally, flush }: ItemSearch): Promise<boolean> {
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
+  if (readEvidence(runtime, tally.scope, flush).gaps.some(({ toMs }) => toMs > fromMs)) return true;
   for await (const scope of scanScopes(runtime, tally.scope))
     for await (const { mount: id = '', path, capability, isMerged, lastMs } of iterateUsesBelow(runtime, scope, '')) {
       if (lastMs <= fromMs) continue;
