@@ -47,7 +47,7 @@ async function writeProfiles(
   const getFile = (request: CountedRequest): string => join(folder, `${request}.heapprofile`);
   await withCountedNode(settings, async (node) => {
     for (const request of requests) {
-      await node.send(request, settings.warmUpRequests);
+      await node.warmUp(request, settings.warmUpRequests);
       writeFileSync(getFile(request), await node.count('profile', request, profiledRequests));
     }
   });

@@ -50,12 +50,13 @@ export async function countAllocation(
     };
     const bytes = new Map<CountedRequest, number>();
     for (const request of requests) {
-      await node.send(request, warmUpRequests);
+      await node.warmUp(request, warmUpRequests);
       bytes.set(request, await countPerRequest('bytes', request));
     }
     // A promise hook disables some of V8's optimizations for the life of the process, so promises are counted last.
     const counts: { [request: string]: Allocation } = {};
     for (const [request, count] of bytes) {
+      await node.warmUp(request, 1);
       const promises = Math.round(await countPerRequest('promises', request));
       counts[request] = { kibibytes: Number((count / 1_024).toFixed(1)), promises };
     }

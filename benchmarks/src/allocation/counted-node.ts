@@ -20,9 +20,9 @@ export const countedRequests = [
 export type CountedRequest = (typeof countedRequests)[number];
 
 export interface CountedNode {
-  /** Sends `total` requests, and throws if one fails. */
-  readonly send: (request: CountedRequest, total: number) => Promise<void>;
-  /** Returns the JSON of what the node counted during `send`. */
+  /** Sends `total` requests without counting. Like `count`, it throws if one fails. */
+  readonly warmUp: (request: CountedRequest, total: number) => Promise<void>;
+  /** Returns the JSON of what the node counted during `total` requests. */
   readonly count: (kind: CountKind, request: CountedRequest, total: number) => Promise<string>;
 }
 
@@ -46,7 +46,7 @@ export async function withCountedNode<T>(
   await using cluster = await TestCluster.start({ ...options, hasTls: true, workers: 0 });
   const ca = readFileSync(cluster.caFile, 'utf8');
   const target: BenchmarkTarget = { name: 'Lockstep', addresses: [cluster.first.http], ca, token: cluster.rootToken };
-  const serviceRequests = await setUpServiceRequests(cluster.first);
+  const service = await setUpServiceRequests(cluster.first);
   const failures = new FailureCounts();
   const senders = Array.from({ length: connections }, () => new HttpSender(target, 0, failures));
   const callCounter = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
@@ -57,10 +57,10 @@ export async function withCountedNode<T>(
       'kv-write': (n) => ({ ...getRequests('kv-write')(n), path: getRequests('kv-write')(n % 2).path }),
       'pki-issue': getRequests('pki-issue'),
       'approle-login': getRequests('approle-login'),
-      ...serviceRequests,
+      ...service.factories,
     };
     let sent = 0;
-    const send: CountedNode['send'] = async (request, total) => {
+    const send = async (request: CountedRequest, total: number): Promise<void> => {
       const last = sent + total;
       const sendAll = async (sender: HttpSender): Promise<void> => {
         while (sent < last)
@@ -69,6 +69,10 @@ export async function withCountedNode<T>(
       };
       await Promise.all(senders.map(sendAll));
     };
+    const warmUp: CountedNode['warmUp'] = async (request, total) => {
+      if (request === 'service-login') await service.renewJwt();
+      await send(request, total);
+    };
     const count: CountedNode['count'] = async (kind, request, total) => {
       await callCounter(kind);
       await send(request, total);
@@ -76,7 +80,7 @@ export async function withCountedNode<T>(
     };
     if (stopsTimers) await callCounter('stop-timers');
     try {
-      return await use({ send, count });
+      return await use({ warmUp, count });
     } finally {
       for (const sender of senders) sender.close();
     }

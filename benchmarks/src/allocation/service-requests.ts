@@ -4,10 +4,14 @@ import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-ho
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import type { RequestFactory } from '../vault/scenarios.ts';
 
+interface ServiceRequests {
+  readonly factories: Record<'service-login' | 'x509-svid' | 'jwt-svid', RequestFactory>;
+  /** Mints the JWT-SVID of `service-login`, which expires after five minutes. */
+  readonly renewJwt: () => Promise<void>;
+}
+
 /** Declares a service, and returns the requests with which a host's agent obtains the service's SVIDs and token. */
-export async function setUpServiceRequests(
-  node: TestNode,
-): Promise<Record<'service-login' | 'x509-svid' | 'jwt-svid', RequestFactory>> {
+export async function setUpServiceRequests(node: TestNode): Promise<ServiceRequests> {
   await prepareForServices(node);
   await node.data('POST', 'sys/service-owners/shop', { runs_on: [{ hosts: '*' }] });
   await node.data('POST', 'sys/services/orders', { owner: 'shop', runs_on: { hosts: 'web' } });
@@ -21,10 +25,13 @@ export async function setUpServiceRequests(
   const token: string = (await write('auth/approle/login', { role_id, secret_id }, '')).auth.client_token;
   const workload = { name: 'orders' };
   const mintJwt = { path: 'spiffe/role/hosts-web/mintjwt', data: { audience: 'lockstep', workload } };
-  const jwt: string = (await write(mintJwt.path, { ...mintJwt.data, ttl: '1h' }, token)).data.token;
+  let jwt = '';
+  const renewJwt = async (): Promise<void> => {
+    jwt = (await write(mintJwt.path, mintJwt.data, token)).data.token;
+  };
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const data = { public_key: publicKey.export({ type: 'spki', format: 'pem' }).toString(), workload };
-  return {
+  const factories: ServiceRequests['factories'] = {
     'service-login': () => ({
       method: 'POST',
       path: 'auth/spiffe/login',
@@ -34,4 +41,5 @@ export async function setUpServiceRequests(
     'x509-svid': () => ({ method: 'POST', path: 'spiffe/role/hosts-web/mintx509', data, token }),
     'jwt-svid': () => ({ method: 'POST', ...mintJwt, token }),
   };
+  return { factories, renewJwt };
 }
