@@ -1,4 +1,5 @@
 // Measures a cluster under a fleet of agents: a cold start, a changed secret, steady renewal, a killed leader and a taint.
+import { execSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
@@ -83,7 +84,17 @@ function parseOptions(args: BenchmarkArgs): FleetOptions {
   };
 }
 
+/** Agents that run out of file descriptors would retry until the benchmark's deadline. */
+function requireOpenFiles({ kind, agents, processes }: FleetOptions): void {
+  // Node.js has raised its soft limit to the hard one. A host with ten services was seen to use 27 descriptors.
+  const limit = Number(execSync('ulimit -n', { encoding: 'utf8' }));
+  const processesMin = Math.ceil((agents * (kind === 'services' ? 32 : 16)) / limit);
+  if (processes < processesMin)
+    throw new Error(`a process may open only ${limit} files; raise ulimit -n, or use --processes ${processesMin}`);
+}
+
 async function benchFleet(options: FleetOptions, report: (line: string) => void): Promise<object> {
+  requireOpenFiles(options);
   await using resources = new AsyncDisposableStack();
   // Without rotation, the size of the file is the number of bytes written.
   const settings = { audit: [{ type: 'file', path: 'audit.log', rotate: { enabled: false } }] };
