@@ -49,7 +49,10 @@ answerParent([]);
 function answerParent(agents: SimulatedAgent[]): void {
   const connections = { connectionsOpened: 0, connectionsOpen: 0 };
   let httpRequests = 0;
-  subscribe('http.client.request.created', () => (httpRequests += 1));
+  // A request whose connection fails is never sent, and counts only as a connection.
+  subscribe('http.client.request.created', (message) => {
+    Object(message).request.once('finish', () => (httpRequests += 1));
+  });
   subscribe('net.client.socket', (message) => {
     connections.connectionsOpened += 1;
     connections.connectionsOpen += 1;

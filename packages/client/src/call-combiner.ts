@@ -134,11 +134,12 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       this.#schedule();
     };
     const calls = this.#takeCalls();
+    const silenceMs = Math.max(batchSilenceMs, Math.min(...calls.map(({ request }) => request.timeoutMs)) / 2);
     const startTimer = (): NodeJS.Timeout => {
       const isExternal = calls
         .filter(isUnsettled)
         .every(({ request }) => this.#protocol.isExternal?.(request) === true);
-      return setTimeout(release, isExternal ? batchStallMs : batchSilenceMs);
+      return setTimeout(release, isExternal ? batchStallMs : silenceMs);
     };
     let timer = startTimer();
     const onProgress = (): void => {
@@ -194,7 +195,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     for (const call of calls) call.onGiveUp = abandonIfUnwanted;
     const result = await this.#protocol.sendBatch({
       signal: abandoned.signal,
-      timeoutMs: Math.max(...calls.map(({ deadlineMs }) => deadlineMs)) - performance.now(),
+      timeoutMs: Math.max(1, ...calls.map(({ deadlineMs }) => deadlineMs - performance.now())),
       takeRequests: () => {
         sent = calls.filter(isUnsettled);
         for (const call of sent) call.state = 'sent';

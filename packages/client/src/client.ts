@@ -242,7 +242,8 @@ export interface ClientOptions {
    * its own token, deadline, retries and outcome. `false` turns batches off.
    *
    * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that it needs one
-   * connection. The next batch also starts if the last has returned no result for 2 seconds, or for 250 ms if only HTTP requests about leases remain.
+   * connection. The next batch also starts if the last has returned no result for half of an attempt's timeout, or for 250 ms if
+   * only HTTP requests about leases remain. Over HTTP, an overloaded node queues the calls instead of shedding them.
    */
   readonly batch?: false | { readonly delayMs: number };
 }

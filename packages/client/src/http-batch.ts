@@ -30,7 +30,9 @@ export function combineHttpRequests(
     },
     delayMs,
   );
-  return (request) => combiner.send(request);
+  if (delayMs === undefined) return (request) => combiner.send(request);
+  // A client that sends one batch at a time slows down when the node does, so the node need not shed its requests.
+  return (request) => combiner.send({ ...request, headers: { ...request.headers, 'X-Lockstep-On-Overload': 'wait' } });
 }
 
 /** Streams, and the routes that work on a sealed Vault, which answers a batch with 503. */

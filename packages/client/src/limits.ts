@@ -28,7 +28,7 @@ export const batchBytesMax: number = 63 * 1024;
 export const batchItemBytesMax: number = 16 * 1024;
 /** Time without a result after which a batch no longer delays the next, if its remaining requests wait for an external system. */
 export const batchStallMs = 250;
-/** The same time for other requests. It is longer, so that a busy node gets no more connections. */
+/** The least such time for other requests, which otherwise get half of their timeout. It is longer, so that a busy node gets no more connections. */
 export const batchSilenceMs = 2_000;
 /** Time for which a client sends single requests to an address that refused a batch. The server may then have been replaced. */
 export const batchRetryDelayMs: number = 10 * 60_000;

@@ -10,5 +10,3 @@ export const replacedLeasesMax = 16;
 export const folderEntriesMax = 500;
 /** Time for which the lookup of a KV mount serves other secrets. It covers the start of a host's workloads. */
 export const mountSharingMs = 10_000;
-/** Time that a secret waits for another's lookup, which may be queued behind the other requests of its token. */
-export const sharedMountWaitMsMax = 10_000;

@@ -1,5 +1,5 @@
 import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
-import { mountSharingMs, sharedMountWaitMsMax } from './limits.ts';
+import { mountSharingMs } from './limits.ts';
 import { locateInKvMount, locateSecret, type SecretLocation } from './read-secret.ts';
 
 /**
@@ -22,8 +22,8 @@ export class MountLookups {
       const [key = ''] = path.split('/');
       const lookup = this.#lookups.get(key);
       if (lookup === undefined) return await this.#share(key, locateSecret(client, path, signal));
-      const waiting = resolveUndefinedOnAbort(lookup, AbortSignal.timeout(sharedMountWaitMsMax));
-      const mount = await resolveUndefinedOnAbort(waiting, signal);
+      // The lookup has a deadline. A shorter wait would add a lookup for each secret just when the cluster is slow.
+      const mount = await resolveUndefinedOnAbort(lookup, signal);
       if (mount === undefined || !path.startsWith(mount.path)) return await locateSecret(client, path, signal);
       isShared = true;
       return locateInKvMount(mount, path);

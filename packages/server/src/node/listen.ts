@@ -35,7 +35,8 @@ export async function startListeners(
   await restoreSnapshotGauge(node);
   const onCompleted = createCompletionRecorder(node);
   const handle = createRequestHandler(node, onCompleted);
-  const shedder = createLoadShedder(node);
+  const workers = countRequestWorkers(node);
+  const shedder = createLoadShedder(node, Math.max(1, workers));
   const hooks: ApiListenerHooks = {
     handle: (request) => shedder.run(request, handle),
     scheduler: node.runtime.scheduler,
@@ -54,7 +55,6 @@ export async function startListeners(
   if (listInterfaceAddresses() === undefined) log.error('network-interfaces-unavailable', {});
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(backgroundWorkShutdownTimeoutMs));
-  const workers = countRequestWorkers(node);
   const { http, grpc, close } =
     workers === 0
       ? await listen(config, hooks)

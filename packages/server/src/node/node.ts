@@ -53,8 +53,9 @@ export function createRequestHandler(
 }
 
 /** Creates the main thread's load shedder. It also queues the requests that workers relay. */
-export function createLoadShedder(node: NodeContext): LoadShedder {
+export function createLoadShedder(node: NodeContext, threadCount: number): LoadShedder {
   return new LoadShedder({
+    threadCount,
     scheduler: node.runtime.scheduler,
     classify: (request) =>
       classifyRequest(

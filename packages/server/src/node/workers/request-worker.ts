@@ -41,11 +41,7 @@ export class RequestWorker {
   readonly #scheduler = new TurnScheduler();
   readonly #useQueue = new UseQueue();
   /** Queues the requests that run in this worker. The main thread queues the relayed ones. */
-  readonly #shedder = new LoadShedder({
-    scheduler: this.#scheduler,
-    classify: (request) => classifyRequest(this.#unsealed?.runtime, request, this.#wallMs()),
-    onRefused: (rejected) => this.#reject(rejected),
-  });
+  readonly #shedder: LoadShedder;
   /** The objects that hold keys or plaintext. Undefined while the node is sealed. */
   #unsealed: { readonly runtime: Runtime; readonly values: RecordSealer } | undefined;
   #listeners: Promise<ApiListeners> | undefined;
@@ -53,6 +49,12 @@ export class RequestWorker {
   constructor(port: MessagePort, settings: WorkerSettings, wallMs: () => number) {
     this.#settings = settings;
     this.#wallMs = wallMs;
+    this.#shedder = new LoadShedder({
+      threadCount: settings.inFlight.length,
+      scheduler: this.#scheduler,
+      classify: (request) => classifyRequest(this.#unsealed?.runtime, request, this.#wallMs()),
+      onRefused: (rejected) => this.#reject(rejected),
+    });
     this.#main = new MainThreadClient(port, settings);
     this.#relay = new RelayClient(this.#main.channel);
     this.#replica = new StateReplica({

@@ -20,6 +20,9 @@ export interface RequestClass {
   readonly shareKeys: readonly string[];
 }
 
+/** The first share key of a request without a valid token. */
+export const unauthenticatedShare = 'unauthenticated';
+
 /**
  * Classifies a request by its route and token. Without a valid token, only node-local routes have priority.
  *
@@ -47,7 +50,7 @@ export function classifyRequest(
   return {
     kind: isPriority ? 'priority' : 'ordinary',
     isProtected: false,
-    shareKeys: ['unauthenticated', getNetworkPrefix(request)],
+    shareKeys: [unauthenticatedShare, getNetworkPrefix(request)],
   };
 }
 

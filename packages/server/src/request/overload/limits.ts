@@ -16,6 +16,13 @@ export const waitingRequestsMax = 8_192;
 export const protectedRequestsMax: number = waitingRequestsMax / 2;
 /** A token's request is exempt only while the token has at most this many waiting in its class. */
 export const protectedRequestsPerClientMax = 16;
+/**
+ * Maximum waiting requests of clients that prefer waiting to shedding. Threads divide it. With `requestOverheadBytes` each,
+ * they take at most half of a listener's memory.
+ */
+export const deferredRequestsMax = 8_192;
+/** The same limit for one token. It exceeds what an agent sends to one mount at once. */
+export const deferredRequestsPerTokenMax = 64;
 /** Maximum requests that leave the queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
 

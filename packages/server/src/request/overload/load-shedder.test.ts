@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { turnBudgets, windowSlotsMin } from './limits.ts';
+import { deferredRequestsPerTokenMax, turnBudgets, waitingRequestsMax, windowSlotsMin } from './limits.ts';
 import { VirtualEventLoop } from './event-loop.fixture.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
 import { LoadShedder } from './load-shedder.ts';
@@ -45,4 +45,37 @@ test('refuses a limited number of requests in each turn, until none is left', as
   }
   await Promise.all(responses);
   expect(counts).toEqual([refusalsPerTurnMax, 2 * refusalsPerTurnMax, excessCount]);
+});
+
+test('lets a limited number of requests wait on request, in order, and sheds the others of a full queue', async () => {
+  const loop = new VirtualEventLoop();
+  const shedder = new LoadShedder({
+    scheduler: new TurnScheduler(loop),
+    classify: ({ path }) => ({ kind: 'ordinary', isProtected: false, shareKeys: ['tenant', 'root', path] }),
+    onRefused: ({ refusal }) => Promise.resolve(refusal),
+  });
+  const [started, resumed] = [new Array<string>(), Promise.withResolvers<void>()];
+  const handle = async ({ path, requestId }: ApiRequest): Promise<ApiResponse> => {
+    started.push(path);
+    await resumed.promise;
+    return { kind: 'reply', requestId, reply: {} };
+  };
+  const send = (path: string, count: number, values: readonly string[] = []): Promise<readonly ApiResponse[]> =>
+    Promise.all(
+      Array.from({ length: count }, () => shedder.run({ ...request, path, headerValues: () => values }, handle)),
+    );
+  const sent = Promise.all([
+    send('running', windowSlotsMin),
+    send('first', deferredRequestsPerTokenMax + 1, ['wait']),
+    send('second', 2, ['wait']),
+    send('flood', waitingRequestsMax),
+  ]);
+  resumed.resolve();
+  let isDone = false;
+  void sent.then(() => (isDone = true));
+  while (!isDone) await setImmediate().then(() => loop.isIdle || loop.runTurn());
+  const failures = (await sent).map((responses) => responses.filter(({ kind }) => kind === 'error').length);
+  expect(failures.slice(0, 3)).toEqual([0, 1, 0]);
+  expect(started.lastIndexOf('first')).toBeLessThan(started.indexOf('second'));
+  expect(started.indexOf('flood')).toBeLessThan(started.indexOf('second'));
 });

@@ -8,13 +8,21 @@ import type {
   RejectedRequestHandler,
   RequestHandler,
 } from '../api-request.ts';
-import type { RequestClass } from './classify-request.ts';
-import { queuePollIntervalMs, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
+import { type RequestClass, unauthenticatedShare } from './classify-request.ts';
+import {
+  deferredRequestsMax,
+  deferredRequestsPerTokenMax,
+  queuePollIntervalMs,
+  shedRetryAfterSeconds,
+  waitingRequestsMax,
+} from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface LoadShedderOptions {
   readonly scheduler: TurnScheduler;
+  /** The number of threads that serve connections. Defaults to 1. */
+  readonly threadCount?: number | undefined;
   /** Called only for a request that has to wait. */
   readonly classify: (request: ApiRequest) => RequestClass;
   /** Counts a request that was dropped before it started, and audits it within the limit for floods. */
@@ -25,6 +33,8 @@ export interface LoadShedderOptions {
 export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
+  /** The deferred requests by the share that they would have had. */
+  readonly #deferredCounts = new Map<string, number>();
   #isScheduled = false;
   #isPolling = false;
 
@@ -37,25 +47,56 @@ export class LoadShedder {
     const free = this.#queue.tryStart();
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {
-      const { kind, isProtected, shareKeys } = this.#options.classify(request);
+      const requestClass = this.#options.classify(request);
+      const { kind, isProtected, shareKeys } = requestClass;
+      const deferral = this.#tryDefer(request, requestClass);
       const timeoutMs = getRequestDeadline(request, 0);
       this.#queue.add({
         // Each kind forms one share, so the first two overtake a backlog but take at most half of a contended window.
-        shareKeys: [kind, ...shareKeys],
+        shareKeys: deferral?.shareKeys ?? [kind, ...shareKeys],
         isProtected,
+        isDeferred: deferral !== undefined,
         isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && kind !== 'priority'),
-        start: (slot, waitedMs) =>
-          resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
+        start: (slot, waitedMs) => {
+          deferral?.end();
+          resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle));
+        },
         drop: (reason) => {
-          const refuse = (): void => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned));
+          deferral?.end();
+          // A deferred request that times out counts as shed, so that the alert fires.
+          const refusal = reason === 'shed' || deferral !== undefined ? overloaded : abandoned;
+          const refuse = (): void => resolve(this.#refuse(request, refusal));
           const { scheduler } = this.#options;
-          if (scheduler.getWaiting('refusal').size + this.#queue.waitingCount < waitingRequestsMax)
+          if (scheduler.getWaiting('refusal').size + this.#queue.limitedCount < waitingRequestsMax)
             scheduler.add('refusal', getNetworkPrefix(request), refuse);
           else refuse();
         },
       });
       this.#schedule();
     });
+  }
+
+  /**
+   * Lets an ordinary request wait until its timeout, if its client asks for that. An agent has one batch in flight, so waiting slows it
+   * down, and shedding would only make it send more. A namespace's deferred requests run in order, so that each batch ends soon after it starts.
+   */
+  #tryDefer(
+    request: ApiRequest,
+    { kind, shareKeys }: RequestClass,
+  ): { readonly shareKeys: readonly string[]; readonly end: () => void } | undefined {
+    if (kind !== 'ordinary' || request.headerValues?.('x-lockstep-on-overload')[0] !== 'wait') return undefined;
+    const [counts, key, hasToken] = [this.#deferredCounts, shareKeys.join(' '), shareKeys[0] !== unauthenticatedShare];
+    const count = counts.get(key) ?? 0;
+    const total = this.#queue.waitingCount - this.#queue.limitedCount;
+    if (total >= deferredRequestsMax / (this.#options.threadCount ?? 1)) return undefined;
+    if (hasToken && count >= deferredRequestsPerTokenMax) return undefined;
+    counts.set(key, count + 1);
+    const end = (): void => {
+      const remaining = (counts.get(key) ?? 0) - 1;
+      if (remaining > 0) counts.set(key, remaining);
+      else counts.delete(key);
+    };
+    return { shareKeys: ['deferred', ...(hasToken ? shareKeys.slice(0, -1) : shareKeys)], end };
   }
 
   async #runInSlot(slot: Slot, request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {

@@ -23,6 +23,8 @@ export interface QueuedRequest {
   readonly shareKeys: readonly string[];
   /** Exempts the request from shedding, within limits for its share and for the queue. */
   readonly isProtected: boolean;
+  /** Exempts the request from shedding and from the queue's limits. The queue's owner bounds such requests. */
+  readonly isDeferred?: boolean;
   /** Reports whether nobody needs the result any more. */
   readonly isAbandoned: (waitedMs: number) => boolean;
   readonly start: (slot: Slot, waitedMs: number) => void;
@@ -61,6 +63,7 @@ export class RequestQueue {
   readonly #waiting = new Map<QueuedRequest, QueueEntry>();
   /** The waiting requests that may be shed, oldest first. Only their delay starts shedding. */
   readonly #sheddable = new Map<QueuedRequest, QueueEntry>();
+  #deferredCount = 0;
   /** Oldest first. */
   readonly #slots = new Set<Slot>();
   /** Indexed by the depth of a share. */
@@ -76,6 +79,11 @@ export class RequestQueue {
 
   get waitingCount(): number {
     return this.#waiting.size;
+  }
+
+  /** The waiting requests that count toward `waitingRequestsMax`. */
+  get limitedCount(): number {
+    return this.#waiting.size - this.#deferredCount;
   }
 
   /** Returns a slot if a request may start at once. Otherwise the request must be passed to `add`. */
@@ -97,10 +105,11 @@ export class RequestQueue {
     const isProtected =
       request.isProtected &&
       entry.share.items.size <= protectedRequestsPerClientMax &&
-      this.#waiting.size - this.#sheddable.size < protectedRequestsMax;
+      this.limitedCount - this.#sheddable.size < protectedRequestsMax;
     this.#waiting.set(request, entry);
-    if (!isProtected) this.#sheddable.set(request, entry);
-    if (this.#waiting.size > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
+    if (request.isDeferred === true) this.#deferredCount += 1;
+    else if (!isProtected) this.#sheddable.set(request, entry);
+    if (this.limitedCount > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
   }
 
   /** Records that a started request has completed. */
@@ -152,6 +161,7 @@ export class RequestQueue {
       }
       this.#waiting.delete(request);
       this.#sheddable.delete(request);
+      if (request.isDeferred === true) this.#deferredCount -= 1;
       if (request.isAbandoned(nowMs - queuedMs)) {
         this.#shares.remove(share, request);
         request.drop('abandoned');
