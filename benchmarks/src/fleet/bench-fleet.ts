@@ -137,8 +137,11 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
   };
 }
 
-/** Hundreds of agents share one event loop. With the default deadline, its delay would end requests that the cluster has answered. */
-const deadlineMs = 60_000;
+/**
+ * Hundreds of agents share one event loop, and all share their cores with the nodes. On two cores, a request of the cold start
+ * waits for up to a minute. An attempt gets half of this deadline, which is the most that a node allows.
+ */
+const deadlineMs = 180_000;
 
 interface FleetParts {
   readonly cluster: TestCluster;

@@ -1,3 +1,4 @@
+import { PollSchedule } from '@lockstep/agent/changes/poll-schedule';
 import { Revalidators } from '@lockstep/agent/changes/revalidator';
 import type { Client, JsonObject } from '@lockstep/client';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
@@ -146,7 +147,7 @@ describe('Revalidators', () => {
   const path = 'secret/data/shop/api';
   /** Holds a read for each tag, and returns the indexes of those that were woken. */
   const hold = (token: string, etags: readonly string[]): { readonly woken: number[]; readonly add: () => boolean } => {
-    const revalidators = new Revalidators({ intervalMs: 50, now: Date.now });
+    const revalidators = new Revalidators({ schedule: new PollSchedule(50), now: Date.now });
     const request: Client['request'] = (operation, target, data) =>
       cluster.admin.request(operation, target, data, { token });
     const [session, woken] = [{ request }, new Array<number>()];

@@ -10,6 +10,7 @@ import {
   type TrustBundle,
 } from '@lockstep/client/rotation/trust-bundle';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
+import type { PollSchedule } from '../changes/poll-schedule.ts';
 import { ItemHealth } from '../workload/item-health.ts';
 import { bundleRootsLengthMax } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
@@ -42,11 +43,11 @@ export interface BundleSubscription {
 
 /** The bundles that an agent's workloads use. A bundle is polled while it has a subscriber. */
 export class TrustBundles {
-  readonly #intervalMs: number;
+  readonly #schedule: PollSchedule;
   readonly #shared = new Set<SharedBundle>();
 
-  constructor(intervalMs: number) {
-    this.#intervalMs = intervalMs;
+  constructor(schedule: PollSchedule) {
+    this.#schedule = schedule;
   }
 
   /** Calls `listener` when the bundle or its error changes. */
@@ -72,8 +73,13 @@ export class TrustBundles {
     const polled: PolledBundle<MountBundle> = new PolledBundle({
       mount: location.mount,
       read: (signal) => readBundle(location, signal),
-      getIntervalMsMax: () => this.#intervalMs,
-      startLoop: (poll) => health.startLoop(`read the trust bundle of ${location.mount}`, poll),
+      getIntervalMsMax: () => this.#schedule.intervalMs,
+      startLoop: (poll) =>
+        health.startLoop(`read the trust bundle of ${location.mount}`, async () => {
+          const delayMs = await poll();
+          // A mount can ask for a shorter interval.
+          return polled.intervalMs < this.#schedule.intervalMs ? delayMs : this.#schedule.getDelayMs();
+        }),
     });
     return { location, polled, health };
   }

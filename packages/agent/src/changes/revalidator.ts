@@ -1,14 +1,13 @@
 // Replaces the polls of a host's workloads with one request to `sys/revalidate`. See docs/design/revalidation.md.
-import { randomInt } from 'node:crypto';
 import type { Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
-import { pollJitterFraction } from '../sources/limits.ts';
 import { refreshIntervalsPerTokenCheck } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
 import { refusedRevalidationDelayMs } from './limits.ts';
+import type { PollSchedule } from './poll-schedule.ts';
 
 /** A session whose token holds items. */
 export interface Holder {
@@ -29,7 +28,7 @@ interface Entry {
 }
 
 interface RevalidatorOptions {
-  readonly intervalMs: number;
+  readonly schedule: PollSchedule;
   readonly now: () => number;
 }
 
@@ -103,8 +102,8 @@ class Revalidator {
   }
 
   #pickDelayMs(entries: Iterable<Entry>): number {
-    const intervals = [...entries].every(({ item }) => item.kind === 'token') ? refreshIntervalsPerTokenCheck : 1;
-    return intervals * this.#options.intervalMs * (1 - (pollJitterFraction * randomInt(1_001)) / 1_000);
+    const polls = [...entries].every(({ item }) => item.kind === 'token') ? refreshIntervalsPerTokenCheck : 1;
+    return this.#options.schedule.getDelayMs(polls);
   }
 
   async #run(signal: AbortSignal): Promise<number> {
@@ -140,7 +139,7 @@ class Revalidator {
     if (outcome.kind !== 'refused' || (outcome.subcode !== 'overloaded' && outcome.code !== 'rate-limited'))
       return false;
     this.#overloadedSinceMs ??= performance.now();
-    return performance.now() - this.#overloadedSinceMs < this.#options.intervalMs;
+    return performance.now() - this.#overloadedSinceMs < this.#options.schedule.intervalMs;
   }
 }
 

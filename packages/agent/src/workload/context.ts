@@ -8,6 +8,7 @@ import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
+import { PollSchedule } from '../changes/poll-schedule.ts';
 import { Revalidators } from '../changes/revalidator.ts';
 import { MountLookups } from '../sources/mount-lookups.ts';
 import type { Log } from './item-health.ts';
@@ -56,20 +57,20 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
   const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
   const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...connection });
-  const steps = new StepQueue();
+  const [steps, schedule] = [new StepQueue(), new PollSchedule(refreshIntervalMs)];
   return {
     ...options,
     connection,
     client: { ...client, ...limitRequests(client) },
     refreshIntervalMs,
-    bundles: new TrustBundles(refreshIntervalMs),
+    bundles: new TrustBundles(schedule),
     minter: new SvidMinter(steps),
     mounts: new MountLookups(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
-    revalidators: new Revalidators({ intervalMs: refreshIntervalMs, now: options.now }),
+    revalidators: new Revalidators({ schedule, now: options.now }),
     reports: new BundleReports(options.log),
     socketTable: new SocketTable(),
     proxyQueue: new ConcurrencyLimiter({ inFlightMax: sharedRequestsMax }),

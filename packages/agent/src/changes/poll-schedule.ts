@@ -1,0 +1,21 @@
+import { randomInt } from 'node:crypto';
+import { pollJitterFraction } from '../sources/limits.ts';
+
+/** Gives an agent's periodic requests the same times, so that they share a batch. Each agent has a random period, so a fleet's polls drift apart. */
+export class PollSchedule {
+  /** The longest time between two polls. */
+  readonly intervalMs: number;
+  readonly #periodMs: number;
+  readonly #startMs = performance.now();
+
+  constructor(intervalMs: number) {
+    this.intervalMs = intervalMs;
+    this.#periodMs = intervalMs * (1 - (pollJitterFraction * randomInt(5_000, 10_001)) / 10_000);
+  }
+
+  /** Returns the delay before the next poll, or a later one. A timer can fire early, so a time that is very close counts as past. */
+  getDelayMs(polls = 1): number {
+    const delayMs = this.#periodMs - ((performance.now() - this.#startMs) % this.#periodMs);
+    return delayMs + this.#periodMs * (delayMs < this.#periodMs / 10 ? polls : polls - 1);
+  }
+}
