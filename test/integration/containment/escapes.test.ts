@@ -266,6 +266,10 @@ describe('a second entity of one credential', () => {
       (await home.operator.readStatus(principal)).review.items.map((one) => one.namespace);
     const seen = await home.admin.readStatus(principal);
     expect(await listNamespaces()).toEqual(['/sibling/']);
+    // The thief may have used the sibling's keys to become an operator.
+    const operator = (await root.enroll('roamers-operator')).with({ namespace: 'home/' });
+    const items = (await home.operator.readStatus(principal)).review.items.map(({ id }) => id);
+    expect((await operator.send('sys/containment/dismiss', { principal, items })).status).toBe(403);
     // The thief may administer the sibling.
     const own = await containLogin('first/roamer', sibling.admin);
     expect(listOpen(await sibling.admin.readStatus(own))).toEqual([]);

@@ -4,10 +4,11 @@ import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/
 import type { Containment, ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rootNamespace } from '@lockstep/contract/ids';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
+import { findScope, isWithin } from '../../request/scope.ts';
 import { filterVisibleItems, findCallerScope, findOperatorLevel } from './authority.ts';
 import { checkScan } from './check-scan.ts';
 import { listAcceptingNamespaces } from './external-credentials.ts';
@@ -45,12 +46,18 @@ export async function findCompromisedNamespaces(
       for (const id of listAcceptingNamespaces(runtime, item)) add(id, item.lastUsedMs);
       if (item.kind !== 'entity' || item.dismissedMs > 0) return;
       const next = findEntityContainment(runtime, item);
-      if (next === undefined) add(item.namespace);
+      // The scan has not checked which logins trusted the keys of a namespace outside the principal's.
+      if (next === undefined) add(isOutside(runtime, containment, item) ? rootNamespace : item.namespace);
       else if (!reached.has(next.key)) reached.set(next.key, next);
     });
     if (problems.includes(outsideTrustProblem)) add(rootNamespace);
   }
   return (await mayBeTrustedOutside(runtime, call, compromised)) ? compromised.add(rootNamespace) : compromised;
+}
+
+function isOutside(runtime: StateReader, { key }: Containment, { namespace }: ContainmentItem): boolean {
+  const scope = findScope(runtime, NamespaceId(namespace));
+  return scope !== undefined && !isWithin(scope, NamespaceId(parseContainmentKey(key).namespace));
 }
 
 /** Returns the `operatorLevel` of the caller's dismissals and releases. A root token lies above the root namespace. */
