@@ -62,10 +62,12 @@ export async function runBatch<Item, Result extends { readonly length: number }>
   { serveItem, buildErrorResult }: BatchProtocol<Item, Result>,
 ): Promise<void> {
   const running = new Set<AbortController>();
+  const ready: Result[] = [];
   const disconnected = once(connection.signal, 'abort').then(() => {
     for (const controller of running) controller.abort();
+    // The results are no longer charged, and an item that is still running would keep them in memory.
+    ready.length = 0;
   });
-  const ready: Result[] = [];
   let unsentCount = items.length;
   let sent = Promise.resolve();
   let exemption: Disposable | undefined;
@@ -96,6 +98,7 @@ export async function runBatch<Item, Result extends { readonly length: number }>
       },
     });
     running.delete(controller);
+    if (connection.signal.aborted) return;
     const extraBytes = result.length - requestOverheadBytes;
     if (
       extraBytes > 0 &&
