@@ -8,14 +8,9 @@ import type {
   RejectedRequestHandler,
   RequestHandler,
 } from '../api-request.ts';
-import { type RequestClass, unauthenticatedShare } from './classify-request.ts';
-import {
-  deferredRequestsMax,
-  deferredRequestsPerTokenMax,
-  queuePollIntervalMs,
-  shedRetryAfterSeconds,
-  waitingRequestsMax,
-} from './limits.ts';
+import type { RequestClass } from './classify-request.ts';
+import { DeferredRequests } from './deferred-requests.ts';
+import { deferredRequestsMax, queuePollIntervalMs, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
 
@@ -33,13 +28,13 @@ export interface LoadShedderOptions {
 export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
-  /** The deferred requests by the share that they would have had. */
-  readonly #deferredCounts = new Map<string, number>();
+  readonly #deferred: DeferredRequests;
   #isScheduled = false;
   #isPolling = false;
 
   constructor(options: LoadShedderOptions) {
     this.#options = options;
+    this.#deferred = new DeferredRequests(deferredRequestsMax / (options.threadCount ?? 1));
   }
 
   /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
@@ -47,16 +42,17 @@ export class LoadShedder {
     const free = this.#queue.tryStart();
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {
-      const requestClass = this.#options.classify(request);
-      const { kind, isProtected, shareKeys } = requestClass;
-      const deferral = this.#tryDefer(request, requestClass);
+      const { kind, isProtected, shareKeys } = this.#options.classify(request);
       const timeoutMs = getRequestDeadline(request, 0);
+      const prefersWaiting = kind === 'ordinary' && request.headerValues?.('x-lockstep-on-overload')[0] === 'wait';
+      const deferral = prefersWaiting ? this.#deferred.tryAdd(shareKeys, timeoutMs, performance.now()) : undefined;
       this.#queue.add({
         // Each kind forms one share, so the first two overtake a backlog but take at most half of a contended window.
         shareKeys: deferral?.shareKeys ?? [kind, ...shareKeys],
         isProtected,
         isDeferred: deferral !== undefined,
-        isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && kind !== 'priority'),
+        isAbandoned: (waitedMs) =>
+          waitedMs >= (deferral?.waitMsMax ?? timeoutMs) || (request.signal.aborted && kind !== 'priority'),
         start: (slot, waitedMs) => {
           deferral?.end();
           resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle));
@@ -74,29 +70,6 @@ export class LoadShedder {
       });
       this.#schedule();
     });
-  }
-
-  /**
-   * Lets an ordinary request wait until its timeout, if its client asks for that. An agent has one batch in flight, so waiting slows it
-   * down, and shedding would only make it send more. A namespace's deferred requests run in order, so that each batch ends soon after it starts.
-   */
-  #tryDefer(
-    request: ApiRequest,
-    { kind, shareKeys }: RequestClass,
-  ): { readonly shareKeys: readonly string[]; readonly end: () => void } | undefined {
-    if (kind !== 'ordinary' || request.headerValues?.('x-lockstep-on-overload')[0] !== 'wait') return undefined;
-    const [counts, key, hasToken] = [this.#deferredCounts, shareKeys.join(' '), shareKeys[0] !== unauthenticatedShare];
-    const count = counts.get(key) ?? 0;
-    const total = this.#queue.waitingCount - this.#queue.limitedCount;
-    if (total >= deferredRequestsMax / (this.#options.threadCount ?? 1)) return undefined;
-    if (hasToken && count >= deferredRequestsPerTokenMax) return undefined;
-    counts.set(key, count + 1);
-    const end = (): void => {
-      const remaining = (counts.get(key) ?? 0) - 1;
-      if (remaining > 0) counts.set(key, remaining);
-      else counts.delete(key);
-    };
-    return { shareKeys: ['deferred', ...(hasToken ? shareKeys.slice(0, -1) : shareKeys)], end };
   }
 
   async #runInSlot(slot: Slot, request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
