@@ -18,7 +18,8 @@ export const workload: Workload = {
           await write(path, { data: { value: 'first' } });
           const token = (await write('auth/token/create', { policies: [name] })).auth.client_token;
           const { headers } = await read(path, {}, { token });
-          const holders = [{ token, reads: { [path]: headers[headers.indexOf('ETag') + 1] } }];
+          const etag = headers[headers.findIndex((name) => name.toLowerCase() === 'etag') + 1];
+          const holders = [{ token, reads: { [path]: etag } }];
           const ask = async (): Promise<Response & { isConfirmed: boolean }> => {
             const response = await write<{ holders: Revalidation[] }>('sys/revalidate', { holders });
             return { ...response, isConfirmed: response.data.holders[0]?.changed.length === 0 };
