@@ -65,15 +65,14 @@ export interface Issuance extends Omit<Trust, 'hasCa' | 'hasRemoteKeys'> {
 /** The signer of a key that derives an Ed25519 key from each context. Any listed Ed25519 key may be one of those. */
 export const derivedKeySigner = 'derived:ed25519';
 
-/** Identifies the keys of a namespace whose CA is not known. A certificate need not be stored, so any CA may have certified them. */
-export function identifyUnknownCa(namespaceId: string): string {
-  return `unknown-ca:${namespaceId}`;
-}
+/** The signer of a key whose CA is not known. A certificate need not be stored, so any CA may have certified it. */
+export const unknownCaSigner = 'unknown-ca';
 
-/** Identifies the signing keys of a namespace, which another server may publish. */
-export function identifyPublishedKeys(namespaceId: string): string {
-  return `published:${namespaceId}`;
-}
+/** The signer of a key that signs any JWT, and that another server may publish. */
+export const publishedKeySigner = 'published-key';
+
+/** The signer of JWTs with a fixed issuer. A login that checks no issuer may fetch a copy of their keys from another server. */
+export const publishedIssuerSigner = 'published-issuer';
 
 /** Returns the modulus or the x coordinate of a public JWK (RFC 7518, section 6). */
 export function identifyJwk({ n, x }: { readonly n?: string; readonly x?: string }): string {

@@ -1,4 +1,4 @@
-import { type EdgeRequest, type EngineEdges, identifyUnknownCa } from '@lockstep/contract/engine-edges';
+import { type EdgeRequest, type EngineEdges, unknownCaSigner } from '@lockstep/contract/engine-edges';
 import type { Call, Route } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
@@ -24,14 +24,14 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
     (path): EdgeRequest => ({ kind: 'can-issue', path, action: 'issue a certificate for' }),
   );
   return {
-    listIssuances: async ({ state, namespace }) => {
+    listIssuances: async ({ state }) => {
       const signers = new Set<string>();
       for await (const key of scanKeys(state, issuerPrefix)) {
         const issuer = findIssuerById(state, key.slice(issuerPrefix.length));
         // Anyone can import the certificate of a CA.
         if (issuer === undefined || issuer.record.keyId === '') continue;
         for (const { der } of issuer.chain) for (const id of listKeyIdentifiers(der)) signers.add(id);
-        if (!issuer.chain.some(({ isRoot }) => isRoot)) signers.add(identifyUnknownCa(namespace.id));
+        if (!issuer.chain.some(({ isRoot }) => isRoot)) signers.add(unknownCaSigner);
       }
       return [
         {

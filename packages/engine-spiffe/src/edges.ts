@@ -5,6 +5,7 @@ import {
   identifyIssuerUrl,
   identifyFederation,
   identifyKey,
+  publishedIssuerSigner,
   type Issuance,
 } from '@lockstep/contract/engine-edges';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -45,7 +46,7 @@ async function listIssuances(call: Call): Promise<readonly Issuance[]> {
   const issuers = requireIssuers(call.state);
   const parents = [...issuers.active.chain, ...issuers.parentRoots];
   const byRoute = {
-    mintjwt: [...jwtKeys.flatMap(({ key }) => identifyKey(key)), ...urls.map(identifyIssuerUrl)],
+    mintjwt: [...jwtKeys.flatMap(({ key }) => identifyKey(key)), ...urls.map(identifyIssuerUrl), publishedIssuerSigner],
     mintx509: [...roots.map(({ certificate }) => certificate.der), ...parents].flatMap(listKeyIdentifiers),
   };
   const issuances: Issuance[] = [];

@@ -7,8 +7,8 @@ import {
   derivedKeySigner,
   type EdgeRequest,
   identifyKey,
-  identifyPublishedKeys,
-  identifyUnknownCa,
+  publishedKeySigner,
+  unknownCaSigner,
   type Issuance,
 } from '@lockstep/contract/engine-edges';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -35,7 +35,7 @@ export const inventory: EngineInventory = {
 };
 
 /** Yields each version of each asymmetric key. Any other key yields one entry without a signer, so that the caller can limit the scan. */
-async function* iterateSigningKeys({ state, namespace }: Call): AsyncGenerator<Issuance> {
+async function* iterateSigningKeys({ state }: Call): AsyncGenerator<Issuance> {
   const signingKeys: string[] = [];
   for await (const key of scanKeys(state, keySettingsPrefix)) {
     const name = key.slice(keySettingsPrefix.length);
@@ -55,13 +55,14 @@ async function* iterateSigningKeys({ state, namespace }: Call): AsyncGenerator<I
       for (const der of version?.certificateChain ?? []) yield { signers: listKeyIdentifiers(der), requests };
     }
   }
+  if (signingKeys.length === 0) return;
   // A client can obtain a certificate for a key, or publish it, without a record here.
   const names = signingKeys.length > keysPerUnknownCaMax ? ['+'] : signingKeys;
-  for (const [identify, condition] of [
-    [identifyUnknownCa, 'the key has a certificate that the login accepts'],
-    [identifyPublishedKeys, "the login's issuer publishes the key"],
+  for (const [signer, condition] of [
+    [unknownCaSigner, 'the key has a certificate that the login accepts'],
+    [publishedKeySigner, "the login's issuer publishes the key"],
   ] as const)
-    yield { signers: [identify(namespace.id)], requests: names.flatMap((name) => listKeyRequests(name, condition)) };
+    yield { signers: [signer], requests: names.flatMap((name) => listKeyRequests(name, condition)) };
 }
 
 function listKeyRequests(name: string, condition?: string): readonly EdgeRequest[] {

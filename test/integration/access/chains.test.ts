@@ -326,6 +326,27 @@ describe('trust', () => {
     expect(await follow(tenant, 'transit/export/encryption-key/aes')).toBeUndefined();
   });
 
+  test("leads from another namespace's keys to a login whose keys another server publishes", async () => {
+    const [tenant, other] = [await createTenant('jwt'), await createTenant('jwt', 'transit', 'spiffe')];
+    await other.write('transit/keys/jwt', { type: 'ecdsa-p256' });
+    await other.write('identity/oidc/key/app', { algorithm: 'ES256' });
+    await other.write('spiffe/config', domain);
+    await other.write('spiffe/role/app', { template: '/app' });
+    const names: string[] = [];
+    for (const path of ['transit/sign/jwt', 'identity/oidc/token/app', 'spiffe/role/app/mintjwt'])
+      names.push(await createGroup(other, rule(path, 'read update')));
+    await tenant.write('auth/jwt/role/app', { ...jwtRole, ...reader });
+    for (const [issuer, expected] of [
+      ['', [true, true, true]],
+      [`${node.http}/v1/${other.namespace}identity/oidc`, [true, true, false]],
+    ] as const) {
+      const keys = { jwks_url: 'https://127.0.0.1:1/keys', skip_jwks_validation: true };
+      await tenant.write('auth/jwt/config', { ...keys, bound_issuer: issuer });
+      const report = await reportPath(root.in(tenant.namespace), 'kv/secret');
+      expect(names.map((name) => findChain(report, name) !== undefined)).toEqual(expected);
+    }
+  });
+
   test.each([false, true])("leads from another namespace's transit key (derived: %s)", async (derived) => {
     const [tenant, other] = [await createTenant('jwt'), await createTenant('jwt', 'transit')];
     await other.write('transit/keys/jwt', { type: 'ed25519', derived });
@@ -475,7 +496,7 @@ describe('trust', () => {
     },
   );
 
-  test("leads from another tenant's transit key only with its stored certificate", async () => {
+  test("leads from another tenant's transit key, also without a stored certificate", async () => {
     const [tenant, other] = [await createCaTenant(), await createTenant('jwt', 'transit')];
     await other.write('transit/keys/held/set-certificate', {
       certificate_chain: await certifyKey(tenant, other, 'pki/sign-verbatim'),
@@ -484,7 +505,7 @@ describe('trust', () => {
     const names = [];
     for (const key of ['held', 'other']) names.push(await createGroup(other, rule(`transit/sign/${key}`, 'update')));
     const report = await reportPath(root.in(tenant.namespace), 'kv/secret');
-    expect(names.map((name) => findChain(report, name))).toEqual(['sign a credential for app?', undefined]);
+    expect(names.map((name) => findChain(report, name))).toEqual(names.map(() => 'sign a credential for app?'));
   });
 
   test("does not lead from a transit key to a login that trusts only a SPIFFE mount's own keys", async () => {

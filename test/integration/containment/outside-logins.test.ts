@@ -25,6 +25,8 @@ let operator: Client;
 
 beforeAll(async () => {
   await setUpFleet(root);
+  // Its CAs may have certified any tenant's transit key.
+  await root.ask('sys/auth/cert', 'DELETE');
   operator = await root.enroll('operator');
 });
 afterAll(() => node.close());
@@ -165,7 +167,7 @@ test('a login that ends its federation before the containment still counts', asy
 });
 
 test("a gap in the tenant's record counts as the deletion of a key", async () => {
-  // The fixture's cert roles have static keys.
+  await trustKey('unrelated', (await signInTenant('unrelated')).team);
   const { team } = await signInTenant('lost');
   const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
   const tenant = await root.ask('sys/namespaces/lost', undefined, 'data.id');

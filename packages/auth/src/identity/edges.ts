@@ -1,4 +1,10 @@
-import { type EdgeRequest, type EngineEdges, identifyIssuerUrl, identifyJwk } from '@lockstep/contract/engine-edges';
+import {
+  type EdgeRequest,
+  type EngineEdges,
+  identifyIssuerUrl,
+  identifyJwk,
+  publishedIssuerSigner,
+} from '@lockstep/contract/engine-edges';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { oidcKeyPrefix } from './keys.ts';
 import { listPublishedKeyVersions } from './oidc/signing-keys.ts';
@@ -24,7 +30,7 @@ export const edges: EngineEdges = {
     const signers = [identifyIssuerUrl(`${call.namespace.path}identity/oidc`)];
     for await (const key of scanKeys(call.state, oidcKeyPrefix))
       for (const { jwk } of listPublishedKeyVersions(call, [key.slice(oidcKeyPrefix.length)]))
-        signers.push(identifyJwk(JSON.parse(jwk)));
+        signers.push(identifyJwk(JSON.parse(jwk)), publishedIssuerSigner);
     // The default policy allows an authorization, which is useless without a client.
     return [
       { signers, requests: [tokenRequest, ...(listNames(call.state, 'client').length > 0 ? providerRequests : [])] },

@@ -4,6 +4,7 @@ import {
   type EngineEdges,
   identifyIssuerUrl,
   identifyTrustedKey,
+  publishedIssuerSigner,
 } from '@lockstep/contract/engine-edges';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { findConfig } from './config.ts';
@@ -14,11 +15,20 @@ export const edges: EngineEdges = {
   listAliasRequests: () => [declareAliasSetting('role/+', 'user_claim', 'user_claim_json_pointer', 'groups_claim')],
   metadataSettings: [declareAliasSetting('role/+', 'claim_mappings')],
   findTrust: async (call) => {
-    const { discoveryUrl = '', jwksUrl = '', jwksPairs = [], publicKeys = [] } = findConfig(call) ?? {};
+    const {
+      discoveryUrl = '',
+      jwksUrl = '',
+      jwksPairs = [],
+      publicKeys = [],
+      boundIssuer = '',
+    } = findConfig(call) ?? {};
     const urls = [discoveryUrl, jwksUrl, ...jwksPairs.map(({ url }) => url)].filter((url) => url !== '');
     const isRemote = urls.some((url) => !/\/v1\/.*\b(?:identity\/oidc|trust_bundle)\b/.test(url));
     const signers = [
       ...urls.map(identifyIssuerUrl),
+      ...(isRemote && discoveryUrl === ''
+        ? [boundIssuer === '' ? publishedIssuerSigner : identifyIssuerUrl(boundIssuer)]
+        : []),
       ...parsePemKeys('jwt_validation_pubkeys', publicKeys).flatMap(({ key }) => identifyTrustedKey(key)),
     ];
     return (role) => ({

@@ -9,7 +9,7 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyKubernetesFact } from './apply.ts';
-import { configFields, readConfig, writeConfig } from './cluster.ts';
+import { configFields, findTrust, readConfig, writeConfig } from './cluster.ts';
 import { type KubernetesFact, kubernetesFacts, kubernetesLoginCodec } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { fetchObjectMetadata } from './object-metadata.ts';
@@ -49,7 +49,7 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   facts: kubernetesFacts,
   inventory: {
     findSubject: ({ payload }) => `kubernetes ${kubernetesLoginCodec.decode(payload).accountUid}`,
-    edges: { trustSettings: declareTrustSettings() },
+    edges: { trustSettings: declareTrustSettings(), findTrust },
     explainOtherAliases: (state) => kubernetesRoles.explainDifference(state, 'aliasNameSource', 'alias_name_source'),
   },
   vaultFields: [aliasMetadataRule],

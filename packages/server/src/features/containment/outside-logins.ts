@@ -1,7 +1,9 @@
 // Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
+import { jwtRoles } from '@lockstep/auth/jwt/write-role';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
+import type { Trust } from '@lockstep/contract/engine-edges';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { getServicePath } from '@lockstep/service/names';
@@ -9,7 +11,7 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
-import { scanScopes } from '../inventory/credentials.ts';
+import { getScanState, scanScopes } from '../inventory/credentials.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
@@ -35,23 +37,26 @@ export function mayGrantAccess(runtime: StateReader, { kind, mount, mountPath, p
 /**
  * Reports whether a login outside some namespaces and their descendants trusts one of their issuers, or the search is incomplete.
  *
- * @param mayHaveDeletedKeys - True if every login with static keys counts.
+ * @param presumed - The logins that count without a matching key. Those with `remote` keys cannot be compared, and a thief can change
+ * the name of an issuer. `all` adds those with static keys.
  */
 export async function mayBeTrustedOutside(
   runtime: Runtime,
   job: Pick<Call, 'now' | 'signal'>,
   namespaces: ReadonlySet<string>,
-  mayHaveDeletedKeys = false,
+  presumed: 'none' | 'remote' | 'all' = 'remote',
 ): Promise<boolean> {
   if (namespaces.size === 0 || namespaces.has(rootNamespace)) return false;
   const context = createJobContext(runtime, job, rootScope);
+  const isPresumed = ({ hasRemoteKeys = false, hasStaticKeys = false }: Trust): boolean =>
+    (hasRemoteKeys && presumed !== 'none') || (hasStaticKeys && presumed === 'all');
   let isFound = false;
   const isComplete = await runtime.withoutTracking(() =>
     searchWithinLimits(context, async (count) => {
       for (const id of namespaces) {
         const scope = findScope(runtime, NamespaceId(id));
         if (scope === undefined || scope.ancestors.some((ancestor) => namespaces.has(ancestor))) continue;
-        isFound ||= await isTrustedElsewhere(context.graph, scope, count, mayHaveDeletedKeys);
+        isFound ||= await isTrustedElsewhere(context.graph, scope, count, isPresumed);
       }
     }),
   );
@@ -75,9 +80,10 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
     return home === undefined || isWithin(home, scope.id);
   });
   const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
+  const presumed = counted.some(({ kind }) => kind !== 'entity') ? 'remote' : 'none';
   const isTrusted =
     (found.hasUsedDeletedMount && hasAcceptingAncestor(runtime, scope)) ||
-    (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys)) ||
+    (await mayBeTrustedOutside(runtime, call, new Set([scope.id]), mayHaveDeletedKeys ? 'all' : presumed)) ||
     ((mayControlIssuer || found.hasUsedDeletedMount) && (await mayHaveEndedTrust(search)));
   return isTrusted ? [outsideTrustProblem] : [];
 }
@@ -141,8 +147,12 @@ async function findTrustChanges(
       .toLowerCase()
       .replace(/^import\//, '')
       .split('/');
-    // Only the roles of the cert method have keys of their own.
-    if (!isMerged && folder !== 'config' && folder !== 'certs' && capability !== 'delete') continue;
+    // Only the roles of the cert method have keys of their own. An OIDC role may have accepted JWTs before.
+    const isOidcRole =
+      ['jwt', 'oidc'].includes(mount.engine.kind) &&
+      folder === 'role' &&
+      jwtRoles.find(getScanState(runtime, mount.id), name)?.kind === 'oidc';
+    if (!isMerged && !isOidcRole && folder !== 'config' && folder !== 'certs' && capability !== 'delete') continue;
     const role = isMerged ? '' : name;
     changes.set(role, Math.max(changes.get(role) ?? 0, lastMs + useResolutionMs));
   }

@@ -1,7 +1,7 @@
 // Matches the certificates, SVIDs and identity tokens that mounts issue with the logins that accept them, in any namespace.
 import { findAliasByName } from '@lockstep/auth/identity/read-identity';
 import type { MountView } from '@lockstep/contract/engine';
-import { identifyPublishedKeys, identifyUnknownCa, type Issuance, type Trust } from '@lockstep/contract/engine-edges';
+import { type Issuance, publishedKeySigner, type Trust, unknownCaSigner } from '@lockstep/contract/engine-edges';
 import { canPatternsOverlap } from '@lockstep/policy/pattern-overlap';
 import { matchesPath, parsePathPattern } from '@lockstep/policy/rule';
 import { getServiceRoleName } from '@lockstep/service/names';
@@ -64,13 +64,13 @@ export async function* iterateTrustEdges(
 /**
  * Reports whether a login outside a namespace and its descendants accepts one of their credentials. No other edge leaves them.
  *
- * @param mayHaveDeletedKeys - True if any static key of a login may have been theirs.
+ * @param isPresumed - Selects the logins that count even if none of their keys is found there.
  */
 export async function isTrustedElsewhere(
   context: EdgeContext,
   home: Scope,
   count: () => Promise<void>,
-  mayHaveDeletedKeys = false,
+  isPresumed?: (trust: Trust) => boolean,
 ): Promise<boolean> {
   if (isWithin(context.top, home.id)) return false;
   for await (const scope of scanScopes(context.runtime, context.top)) {
@@ -78,24 +78,23 @@ export async function isTrustedElsewhere(
     if (isWithin(scope, home.id)) continue;
     for (const trust of (await context.readOnce(readTrusts, scope)).values()) {
       await count();
-      if (mayHaveDeletedKeys && trust.hasStaticKeys === true) return true;
+      if (isPresumed?.(trust) === true) return true;
       for (const issuer of await findIssuers(context, scope, trust)) if (isWithin(issuer.scope, home.id)) return true;
     }
   }
   return false;
 }
 
-/** Finds the issuers that share a signer with a login. A key with an unknown CA or publisher counts in the login's lineage, and beside its CA. */
+/** Finds the issuers that share a signer with a login. A key with an unknown CA or publisher counts in any namespace. */
 async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<Issuer>> {
   const select = (indexes: readonly IssuerIndex[], signers: readonly string[]): readonly Issuer[] =>
     signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? []));
   const issuers = await listIssuers(context, scope);
   const known = select(issuers, trust.signers);
   if (!trust.hasRemoteKeys && ![trust, ...known].some(({ hasStaticKeys }) => hasStaticKeys)) return new Set(known);
-  const namespaces = new Set([...scope.ancestors, scope.id, ...known.map((issuer) => issuer.scope.id)]);
   const signers = trust.signers.concat(
-    trust.hasCa ? [...namespaces].map(identifyUnknownCa) : [],
-    trust.hasRemoteKeys ? [...scope.ancestors, scope.id].map(identifyPublishedKeys) : [],
+    trust.hasCa ? unknownCaSigner : [],
+    trust.hasRemoteKeys ? publishedKeySigner : [],
   );
   return new Set(select([...issuers, ...(await listSigningKeys(context, scope))], signers));
 }
