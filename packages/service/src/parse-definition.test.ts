@@ -9,6 +9,13 @@ const many = (count: number, build: (at: number) => unknown): object =>
 
 test.each<[object, string, string]>([
   [{ owner: null }, 'owner', 'is required'],
+  [{ files: { a: { from: 'aws/sts/a', ttl: '12h', field: 'a' } } }, 'files.a.ttl', 'is not available to a service'],
+  [
+    { files: { a: { from: 'a/b', parameters: {}, field: 'a' } } },
+    'files.a.parameters',
+    'is not available to a service',
+  ],
+  [{ files: { a: { from: 'secret/a?version=1', field: 'a' } } }, 'files.a.from', 'must name one secret'],
   [{ policies: ['root'] }, 'policies', 'is unknown here'],
   [{ runs_on: {} }, 'runs_on', 'exactly one of'],
   [{ runs_on: { hosts: 'web', kubernetes: 'a/b' } }, 'runs_on', 'exactly one of'],

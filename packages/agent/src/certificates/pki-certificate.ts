@@ -59,6 +59,7 @@ export async function requestCertificate(
     ...decodePkiCertificate(response),
     key: Secret.fromText(`${encodePem('PRIVATE KEY', record.pkcs8)}\n`),
     serialNumber: requireText(response, 'serial_number'),
+    pkiFields: { issuing_ca: response['issuing_ca'], ca_chain: response['ca_chain'], private_key_type: type },
   };
 }
 

@@ -1,3 +1,4 @@
+import type { JsonObject } from '@lockstep/client/client';
 import { CertificateRenewer, type HeldCertificate, type Identity } from '@lockstep/client/rotation/certificate-renewer';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { IssuedChain } from '@lockstep/client/rotation/trust-bundle';
@@ -14,6 +15,8 @@ export interface WorkloadCertificate extends IssuedChain {
   readonly key: Secret;
   readonly serialNumber: string;
   readonly spiffeId?: string;
+  /** Further fields of a PKI role's response. */
+  readonly pkiFields?: JsonObject;
 }
 
 /** The JSON form of a certificate and its bundle. */

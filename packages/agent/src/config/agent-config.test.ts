@@ -116,6 +116,9 @@ describe('readAgentConfig', () => {
       '8: workloads.a.files.f.password needs format: pkcs12',
     ],
     [fileEntry('from: secret/a\nformat: json\ntemplate: a'), '8: workloads.a.files.f.template cannot be combined'],
+    [fileEntry('from: secret/a\npublic_key: a'), '7: workloads.a.files.f.public_key does not apply'],
+    [fileEntry('from: secret/a/\nparameters: {}'), '7: workloads.a.files.f.parameters cannot be combined'],
+    [fileEntry('from: aws/sts/a\nttl: hunter2'), '7: workloads.a.files.f.ttl must be a duration'],
     [fileEntry('from: secret/a\nttl: 1h'), '7: workloads.a.files.f.ttl needs a PKI role in from'],
     [
       fileEntry('from: pki/issue/web\nip_sans: [127.0.0.1,\n  a]'),

@@ -98,7 +98,9 @@ function parseWorkload(name: string, workload: Setting, templateDirectory: strin
     name,
     spiffe: spiffe && parseSpiffe(spiffe, name),
     files:
-      files === undefined ? [] : parseFiles(files, { hasSpiffe, hasTokenFile: local.hasTokenFile, templateDirectory }),
+      files === undefined
+        ? []
+        : parseFiles(files, { hasSpiffe, hasTokenFile: local.hasTokenFile, templateDirectory, allowedWrites: 'any' }),
   };
   return hasSpiffe || spec.files.length > 0 ? spec : workload.fail('needs spiffe or files');
 }

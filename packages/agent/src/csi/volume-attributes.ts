@@ -1,5 +1,5 @@
 // Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So they
-// select only what the pod's own token reads: no address, auth method, command, local path or `{{workload.…}}` value.
+// select only what the pod's own token obtains: no address, auth method, command, local path or `{{workload.…}}` value.
 import { status } from '@grpc/grpc-js';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { ConfigError, parseSettings } from '@lockstep/service/delivery/setting';
@@ -62,7 +62,7 @@ function parseRoleVolume(
   if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
   const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
   const document = parseSettings(files, 'files', filesAliasedLengthMax);
-  const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
+  const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile, allowedWrites: 'credentials' });
   requireFewCertificates(specs);
   if ((spiffe ?? apiProxy) === undefined && specs.length === 0 && !hasTokenFile)
     throw new ConfigError('the volume would be empty');

@@ -10,3 +10,5 @@ export const replacedLeasesMax = 16;
 export const folderEntriesMax = 500;
 /** Time for which the lookup of a KV mount serves other secrets. It covers the start of a host's workloads. */
 export const mountSharingMs = 10_000;
+/** Time after its period for which a TOTP code counts as current. It covers the read of the next one. */
+export const totpGraceMs = 5_000;

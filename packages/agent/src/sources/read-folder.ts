@@ -2,7 +2,7 @@ import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { secretsBytesMax } from '../workload/limits.ts';
 import { folderEntriesMax } from './limits.ts';
-import { readSecret, type SecretLocation, type SecretResponse } from './read-secret.ts';
+import { readSecret, refuse, type SecretLocation, type SecretResponse } from './read-secret.ts';
 
 type Requester = Pick<Client, 'request'>;
 type ReadOptions = Parameters<typeof readSecret>[2] & { readonly folderCount?: number | undefined };
@@ -70,5 +70,3 @@ async function listSecrets(
 }
 
 const isNotFound = (outcome: Outcome): boolean => outcome.kind === 'refused' && outcome.code === 'not-found';
-
-const refuse = (message: string): RequestError => new RequestError({ kind: 'refused', code: 'invalid-input', message });

@@ -1,6 +1,7 @@
 import type { AppliedOutcome, Client, JsonObject, RefusedOutcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
+import { requireApplied } from '../workload/send-request.ts';
 import { toAwsFields } from './aws-fields.ts';
 
 type Requester = Pick<Client, 'request'>;
@@ -15,7 +16,8 @@ export interface SecretLocation {
   readonly listPath?: string;
   /** `assumed-kv-v2` means that the token cannot see the mount, or that there is none. */
   readonly engine: 'kv-v1' | 'kv-v2' | 'assumed-kv-v2' | 'other';
-  readonly isAws?: true;
+  /** The type of the mount, if the lookup has found one other than KV. */
+  readonly mountType?: string;
   /** Set if the lookup has found a KV mount. */
   readonly kvMount?: KvMount;
 }
@@ -67,13 +69,7 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
       code: 'invalid-input',
       message: 'a token is not a secret that can be delivered',
     });
-  if (type === 'pki' && /\/(issue|sign)\/[^/]+$/.test(path))
-    throw new RequestError({
-      kind: 'refused',
-      code: 'invalid-input',
-      message: 'a PKI role cannot be read; to get a certificate, set common_name or alt_names in a file of the agent',
-    });
-  if (type === 'aws') return { path, apiPath: path, engine: 'other', isAws: true };
+  if (typeof type === 'string' && type !== 'kv') return { path, apiPath: path, engine: 'other', mountType: type };
   if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
   return locateInKvMount(
     { path: mount, engine: isObject(options) && options['version'] === '2' ? 'kv-v2' : 'kv-v1' },
@@ -88,6 +84,51 @@ export function locateInKvMount(kvMount: KvMount, path: string): SecretLocation 
   return { path, apiPath: `${mount}data/${name}`, listPath: `${mount}metadata/${name}`, engine, kvMount };
 }
 
+/** Separates the parameters of a read from a path such as `secret/app?version=1`. */
+export function splitQuery(text: string): { readonly path: string; readonly query: JsonObject | undefined } {
+  const [, path = text, query] = /^([^?]*[^?/])\?(\w+=.*[^/])$/.exec(text) ?? [];
+  return { path, query: query === undefined ? undefined : Object.fromEntries(new URLSearchParams(query)) };
+}
+
+/** Reports whether a mount may return what a user has stored, so that the names of its fields mean nothing. */
+export const isStored = ({ mountType }: SecretLocation): boolean => /^$|generic|cubbyhole/.test(mountType ?? '');
+
+/**
+ * Writes to a path that responds with a credential, such as `ssh/sign/host`.
+ *
+ * @throws {RequestError} Without sending the write, if it could replace a stored secret or change the cluster's settings.
+ */
+export async function writeSource(
+  client: Requester,
+  location: SecretLocation,
+  data: JsonObject,
+): Promise<SecretResponse> {
+  const { path, mountType, kvMount } = location;
+  if ((mountType ?? kvMount) === undefined) {
+    const message = `the token needs the "update" capability on "${path}", or nothing is mounted there`;
+    throw new RequestError({ kind: 'refused', code: 'denied', message });
+  }
+  if (isStored(location) || /^(ns_)?(system|identity)$/.test(mountType ?? ''))
+    throw refuse('this source takes no parameters, because a write would change it');
+  const response = await requireApplied(client, { operation: 'write', path, data }, {});
+  const fields = mountType === 'aws' ? toAwsFields(response.data) : response.data;
+  return { fields, lease: response.lease, rotationDelayMs: undefined };
+}
+
+export const refuse = (message: string): RequestError =>
+  new RequestError({ kind: 'refused', code: 'invalid-input', message });
+
+function checkRead(location: SecretLocation, query: JsonObject | undefined): void {
+  const { path, engine, mountType } = location;
+  if (mountType === 'pki' && /\/(issue|sign)\/[^/]+$/.test(path))
+    throw refuse(
+      'a PKI role cannot be read; to get a certificate, set common_name or alt_names in a file of the agent',
+    );
+  if (query === undefined || engine === 'other') return;
+  if (engine === 'kv-v1') throw refuse('KV version 1 has no versions; remove the query from the path');
+  if (Object.keys(query).join() !== 'version') throw refuse('the only parameter of a KV secret is version');
+}
+
 /**
  * Reads the fields of a secret.
  *
@@ -98,13 +139,29 @@ export function locateInKvMount(kvMount: KvMount, path: string): SecretLocation 
 export async function readSecret(
   client: Requester,
   location: SecretLocation,
-  { idempotencyKey, signal }: { readonly idempotencyKey: string; readonly signal: AbortSignal | undefined },
+  {
+    idempotencyKey,
+    signal,
+    query,
+  }: {
+    readonly query?: JsonObject | undefined;
+    readonly idempotencyKey: string;
+    readonly signal: AbortSignal | undefined;
+  },
 ): Promise<SecretResponse> {
   const { apiPath, engine } = location;
-  const outcome = await client.request('read', apiPath, {}, engine === 'other' ? { idempotencyKey } : { signal });
+  checkRead(location, query);
+  const outcome = await client.request(
+    'read',
+    apiPath,
+    query ?? {},
+    engine === 'other' ? { idempotencyKey } : { signal },
+  );
   if (outcome.kind === 'unknown') throw new RequestError(outcome);
   if (outcome.kind === 'refused') throw new RequestError({ ...outcome, message: explainRefusal(outcome, location) });
-  const { data, lease, raw, etag } = outcome;
+  const { data, lease, raw } = outcome;
+  // The cluster revalidates only the latest version.
+  const etag = query === undefined ? outcome.etag : undefined;
   if (raw !== undefined) {
     const message = 'the response is not JSON; use a path that returns fields, such as pki/cert/ca';
     throw new RequestError({ kind: 'refused', code: 'invalid-input', message });
@@ -114,11 +171,11 @@ export async function readSecret(
     const version = isObject(data['metadata']) ? JSON.stringify(data['metadata']['version']) : undefined;
     if (isObject(data['data']))
       return { fields: data['data'], version, etag, lease: undefined, rotationDelayMs: undefined };
-    const message = 'its latest version is deleted; restore it with lockstep kv undelete';
+    const message = `${query === undefined ? 'its latest' : 'that'} version is deleted; restore it with lockstep kv undelete`;
     throw new RequestError({ kind: 'refused', code: 'not-found', message });
   }
-  const all = location.isAws === true ? toAwsFields(data) : data;
-  if (!apiPath.includes('/static-creds/')) return { fields: all, lease, rotationDelayMs: undefined };
+  const all = location.mountType === 'aws' ? toAwsFields(data) : data;
+  if (!/\/static-creds?\//.test(apiPath)) return { fields: all, lease, rotationDelayMs: undefined };
   return {
     fields: Object.fromEntries(Object.entries(all).filter(([name]) => !rotationField.test(name))),
     lease,

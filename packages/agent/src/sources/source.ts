@@ -14,10 +14,11 @@ import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/r
 import type { Secret } from '@lockstep/contract/secret';
 import type { Hold, OpenHold } from '../changes/revalidator.ts';
 import type { Session } from '../login/session.ts';
+import { findValidity, type Validity } from './issued-value.ts';
 import { decodeSavedLeases, encodeSavedLeases, type Lease, lookUpLease, revokeLease } from './lease.ts';
 import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
 import { readFolder } from './read-folder.ts';
-import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
+import { isStored, locateSecret, readSecret, type SecretLocation, splitQuery, writeSource } from './read-secret.ts';
 
 /** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
 export type SourceClient = Pick<Client, 'request'> &
@@ -33,6 +34,10 @@ export type WatchChanges = (apiPath: string, notify: () => void) => () => void;
 export interface SourceOptions extends BackgroundOptions {
   /** A KV path without `data/`, a KV folder with a final slash, or another path that can be read, such as `database/creds/orders`. */
   readonly path: string;
+  /** Makes the source write to its path. The write is repeated only to replace a credential that expires. */
+  readonly parameters?: JsonObject | undefined;
+  /** The value of an earlier process. If it has a `validity`, it is used until its replacement is due. */
+  readonly resumed?: UnleasedValue | undefined;
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
   /**
@@ -65,7 +70,8 @@ export interface SourceOptions extends BackgroundOptions {
 
 /**
  * Reads a secret and keeps it current. A lease is renewed after about half of its TTL, and replaced when a renewal
- * grants less than the full TTL, or when the lookup in each poll interval finds that it has ended. Other secrets are read again on a notification, by polling, and after the scheduled
+ * grants less than the full TTL, or when the lookup in each poll interval finds that it has ended. A credential that expires without a lease is
+ * replaced after about half of its lifetime. Other secrets are read again on a notification, by polling, and after the scheduled
  * rotation of a static credential. A later failure goes to `onError`, keeps the last fields and is retried.
  *
  * @throws {RequestError} If the first read fails. The message names the path and, for a denial, the capability and the
@@ -77,9 +83,16 @@ export async function openSource(client: SourceClient, options: SourceOptions): 
   return source;
 }
 
+export interface UnleasedValue {
+  readonly fields: JsonObject;
+  readonly version?: string | undefined;
+  /** Set if each request issues another value, so that the source must not poll. */
+  readonly validity?: Validity | undefined;
+}
+
 /** The latest fields, and the lease that keeps them valid. */
 type Value =
-  | { readonly kind: 'unleased'; readonly fields: JsonObject; readonly version?: string | undefined }
+  | ({ readonly kind: 'unleased' } & UnleasedValue)
   | { readonly kind: 'leased'; readonly fields: JsonObject; readonly lease: Lease };
 
 /** A source's background work. */
@@ -114,18 +127,23 @@ export class Source {
     this.#client = client;
     this.#options = options;
     this.#hold = options.openHold?.(this.#wake);
+    if (options.resumed?.validity !== undefined) this.#value = { ...options.resumed, kind: 'unleased' };
   }
 
-  /** The expiry of the lease in milliseconds since the Unix epoch, or undefined if the secret has no lease. */
+  /** The expiry in milliseconds since the Unix epoch, or undefined if the secret has none. */
   get expiresAtMs(): number | undefined {
-    return this.#value.kind === 'leased' ? this.#value.lease.expiresAtMs : undefined;
+    return this.#value.kind === 'leased' ? this.#value.lease.expiresAtMs : this.validity?.expiresAtMs;
+  }
+
+  get validity(): Validity | undefined {
+    return this.#value.kind === 'leased' ? undefined : this.#value.validity;
   }
 
   get leaseId(): string | undefined {
     return this.#value.kind === 'leased' ? this.#value.lease.id : undefined;
   }
 
-  /** The ID of the lease, or the version of a secret in KV version 2. */
+  /** The ID of the lease, the version of a secret in KV version 2, or a random ID of an issued value. */
   get version(): string | undefined {
     return this.#value.kind === 'leased' ? this.#value.lease.id : this.#value.version;
   }
@@ -189,6 +207,7 @@ export class Source {
       this.#value = { kind: 'leased', fields: resumed.fields, lease: resumed.lease };
       this.#replaced = resumed.replaced;
     }
+    if (this.validity !== undefined) this.#options.checkFields?.(this.#value.fields);
     const delayMs = await this.#refresh(signal).catch((error: unknown) => {
       const isOutage = error instanceof RequestError && isTransientFailure(error.outcome);
       if (isOutage && (this.expiresAtMs ?? 0) > now()) return 0;
@@ -202,7 +221,8 @@ export class Source {
     const task = { action, onError, schedule, run, getRemainingMs: () => (this.expiresAtMs ?? 0) - now() };
     const loop = new RefreshLoop(task, this.#tokenSignal?.aborted === true ? 0 : delayMs);
     const stopWatching =
-      (isLeased ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ?? (() => undefined);
+      (isLeased || this.validity ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ??
+      (() => undefined);
     this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
   }
 
@@ -219,6 +239,8 @@ export class Source {
   /** Looks up or renews the lease, or reads the secret, and returns the delay before the next time. */
   async #refresh(signal: AbortSignal | undefined): Promise<number> {
     this.#hold?.clear();
+    const remainingMs = this.validity ? (this.validity.replaceAtMs ?? Infinity) - this.#options.now() : 0;
+    if (remainingMs > 0) return remainingMs;
     const owner = await this.#identifyToken();
     if (this.#value.kind === 'unleased') return await this.#read(owner, signal);
     const { lease } = this.#value;
@@ -326,14 +348,17 @@ export class Source {
   }
 
   async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {
-    const { path, now, folderCount, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    const { parameters, now, folderCount, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    const { path, query } = splitQuery(this.#options.path);
     const location = this.#location ?? (await (this.#options.locate ?? locateSecret)(this.#client, path, signal));
     signal?.throwIfAborted();
     const sentAtMs = now();
     // Look the mount up again after a failure, because it may have been upgraded to KV version 2.
     this.#location = undefined;
     const read = path.endsWith('/') ? readFolder : readSecret;
-    const response = await read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount });
+    const response = await (parameters === undefined
+      ? read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount, query })
+      : writeSource(this.#client, location, parameters));
     const { fields, lease, version, etag, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];
@@ -342,6 +367,11 @@ export class Source {
       const expiresAtMs = sentAtMs + ttlSeconds * 1_000;
       this.#setValue({ kind: 'leased', fields, lease: { id, ttlSeconds, expiresAtMs, owner, isRenewable } });
       return this.#planRenewal(expiresAtMs - now());
+    }
+    const validity = isStored(location) ? undefined : findValidity(fields, sentAtMs, now());
+    if (validity !== undefined || parameters !== undefined) {
+      this.#setValue({ kind: 'unleased', fields, version: randomUUID(), validity: validity ?? {} });
+      return (validity?.replaceAtMs ?? Infinity) - now();
     }
     this.#setValue({ kind: 'unleased', fields, version });
     if (etag !== undefined && this.#hold?.set(this.#client, { kind: 'read', path: location.apiPath, etag }) === true)

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import type { JsonObject } from '@lockstep/client/client';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
+import { Liquid } from 'liquidjs';
 import { describe, expect, it } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { parseTemplate } from '@lockstep/service/delivery/parse-template';
@@ -60,6 +61,10 @@ describe('rendering', () => {
 
   it.each([
     ['{{ s.kye }}', 's.kye is missing; the secret has ["key",'],
+    ['{{ s.a.b }}', 's.a.b is missing; for a field with a dot in its name, write {{ s["a.b"] }}'],
+    ['{% assign a = s.key | append: s.kye %}', 's.kye is missing'],
+    ['{{ s.key | join }}', 'a filter needs a list'],
+    ['{{ s.key | append: "%" | url_decode }}', 'a value has the wrong type'],
     ['{{ s.none }}', 's.none is missing'],
     ['{{ s.none.a }}', 's.none.a is missing'],
     ['{{ s.size }}', 's.size is missing'],
@@ -97,16 +102,49 @@ describe('rendering', () => {
     ['{% raw %}{{ a }}{% endraw %}{% comment %}{{ b }}{% endcomment %}', '{{ a }}'],
     ['{{ "a\\nb\\n\\nc\\n" | indent: 2 }}', 'a\n  b\n\n  c\n'],
     ['a {{ s.empty | shell }} b', "a '' b"],
+    ['<p>{{ "a&b<c" | escape }}</p>', '<p>a&amp;b&lt;c</p>'],
+    [`{{ "'>" | append: '"' | escape }}`, '&#39;&gt;&quot;'],
     // RFC 4648, section 10.
     ['{{ "fooba" | base64_encode }} {{ "Zm9v\\nYg==\\n" | base64_decode | json }}', 'Zm9vYmE= "foob"'],
   ])('renders %s', (text, expected) => {
     expect(render(text, fields)).toBe(expected);
   });
 
+  it.each([
+    'capitalize',
+    'lstrip',
+    'rstrip',
+    'strip_newlines',
+    'escape_once',
+    'url_decode',
+    'append: 1',
+    'prepend: "a"',
+    'size',
+    'replace: ",", "$&"',
+    'replace_first: ",", ";"',
+    'replace_last: ",", ";"',
+    'remove: ","',
+    'remove_first: ","',
+    'remove_last: ","',
+    'split: "," | join',
+    'split: "," | join: "-"',
+    'split: "," | first',
+    'split: "," | last',
+    'slice: 2',
+    'slice: -3, 2',
+    'truncate: 5',
+    'truncate: 5, ""',
+  ])('agrees with Liquid on %s', (filter) => {
+    const text = `{{ s.a | ${filter} }}`;
+    for (const a of [' a,B\r\n&amp;<,%41+ ', 'one,,two,'])
+      expect(render(text, { a })).toBe(new Liquid().parseAndRenderSync(text, { s: { a } }));
+  });
+
   it("uses the fields of a file's only source as variables", () => {
     const renderFields = (text: string): string =>
       renderTemplate({ kind: 'template', text, sourceNames: undefined }, [fields]).toString();
     expect(renderFields('{{key}} {{ ["a.b"] }}')).toBe('hunter2 c');
+    expect(() => renderFields('{{a.b}}')).toThrow('write {{ ["a.b"] }}');
     expect(() => renderFields('{{ size }}')).toThrow('size is missing; the secret has');
   });
 
@@ -166,6 +204,9 @@ describe('limits', () => {
     ['a chain of filters', `{{ s.long${' | properties'.repeat(100)} }}`],
     ['a text in which every character needs an escape', '{% assign b = s.long | properties %}'],
     ['repeated filters', loop('{% assign b = s.long | properties %}')],
+    ['a replacement that multiplies a text', '{{ s.long | replace: "=", s.long }}'],
+    ['a long separator', '{{ s.list | join: s.long }}'],
+    ['the removal of a long text', `{{ s.long | remove_last: "${'='.repeat(3_000)}a" }}`],
     ['indentation', loop('{% assign b = s.lines | indent: 32 %}')],
     ['doubling', `{% assign b = "a" %}${loop('{% capture b %}{{ b }}{{ b }}{% endcapture %}')}`],
     ['captured text', loop('{% capture b %}{{ s.long }}{% endcapture %}')],

@@ -19,7 +19,14 @@ import {
 } from 'liquidjs';
 import type { TemplateFormat } from '@lockstep/service/delivery/file-spec';
 import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
-import { escapingFilters, filters, toText } from '@lockstep/service/delivery/filters';
+import {
+  defaultArguments,
+  escapingFilters,
+  filters,
+  isSearchingFilter,
+  measureRepetition,
+  toText,
+} from '@lockstep/service/delivery/filters';
 import {
   copiedLengthPerStep,
   escapedLengthPerStep,
@@ -88,10 +95,14 @@ function createEngine(budget: Budget): Liquid {
   engine.registerTag('for', CountedForTag);
   engine.registerTag('capture', CountedCaptureTag);
   for (const [name, filter] of filters)
-    engine.registerFilter(name, (value: unknown, argument: unknown) => {
-      budget.spendOn([value], processedLengthPerStep);
+    engine.registerFilter(name, (value: unknown, ...given: readonly unknown[]) => {
+      const [first, second] = [...given, defaultArguments.get(name)];
+      budget.spendOn([value, ...given], processedLengthPerStep);
+      if (isSearchingFilter(name))
+        budget.spend((toText(value).length * toText(first).length) / searchComparisonsPerStep);
+      budget.spend(measureRepetition(name, [value, first, second]) / processedLengthPerStep);
       if (escapingFilters.has(name)) budget.spend(toText(value).replace(/\w+/g, '').length / escapedLengthPerStep);
-      const result = filter(value, argument);
+      const result = filter(value, first, second);
       budget.spendOn([result], processedLengthPerStep);
       return result;
     });
@@ -182,10 +193,21 @@ function explainMissingValue(
 ): string {
   const problem = `${token.getText().slice(0, fieldListLengthMax)} is missing`;
   for (const source of typeof missedIn === 'object' ? sources : []) {
+    const dotted = source === missedIn ? suggestBrackets(token.getText(), source) : undefined;
+    if (dotted !== undefined) return `${problem}; for a field with a dot in its name, write {{ ${dotted} }}`;
     const names = Object.keys(source).filter((name) => source === missedIn || source[name] === missedIn);
     const list = JSON.stringify(names);
     if (names.length > 0 && list.length <= fieldListLengthMax)
       return source === missedIn ? `${problem}; the secret has ${list}` : `${problem} in ${list.slice(1, -1)}`;
   }
   return problem;
+}
+
+/** Rewrites `a.b` as `["a.b"]`, or `s.a.b` as `s["a.b"]`, if the source has such a field. */
+function suggestBrackets(expression: string, source: JsonObject): string | undefined {
+  const name = [expression, expression.slice(expression.indexOf('.') + 1)].find(
+    (one) => one.includes('.') && Object.hasOwn(source, one),
+  );
+  if (name === undefined || expression.length > fieldListLengthMax) return undefined;
+  return `${expression.slice(0, -name.length - 1)}[${JSON.stringify(name)}]`;
 }

@@ -119,7 +119,7 @@ export class WorkloadCredentials {
       // A lease ends with its token.
       const tokenExpiresMs = this.#sessions.reader.getTokenExpiresMs?.() ?? Infinity;
       const tokenEndedMs = tokenExpiresMs <= this.#context.now() ? tokenExpiresMs : Infinity;
-      const expiresMs = state?.lease && Math.min(state.lease.expiresMs, tokenEndedMs);
+      const expiresMs = state?.lease ? Math.min(state.lease.expiresMs, tokenEndedMs) : state?.validity?.expiresAtMs;
       return state && { fields: state.fields, expiresMs, version: state.version };
     }
     const current = this.#certificates.get(getSourceKey(source))?.current;
@@ -207,6 +207,7 @@ export class WorkloadCredentials {
     const secret = new SavedSecret(this.#context, {
       client: this.#sessions.reader,
       path: source.path,
+      parameters: source.parameters,
       folderCount,
       changes: this.#changes,
       openHold: (wake) => this.#context.revalidators.openHold(this.#sessions.minter, wake),
@@ -306,6 +307,7 @@ function buildCertificateFields({ certificate, bundle }: NonNullable<RenewedCert
     trust_bundle: bundle.roots.join(''),
     serial_number: certificate.serialNumber,
     expiration: certificate.expiresMs / 1_000,
+    ...certificate.pkiFields,
     ...(certificate.spiffeId === undefined ? {} : { spiffe_id: certificate.spiffeId }),
   };
 }

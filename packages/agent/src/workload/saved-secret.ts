@@ -7,21 +7,21 @@ import {
   type Source,
   type SourceClient,
   type SourceOptions,
+  type UnleasedValue,
   type WatchChanges,
 } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 
 /** The JSON form of a secret. */
-export interface SecretState {
-  readonly fields: JsonObject;
-  readonly version?: string | undefined;
+export interface SecretState extends UnleasedValue {
   readonly lease?: { readonly id: string; readonly expiresMs: number; readonly saved: string } | undefined;
 }
 
 export interface SavedSecretOptions {
   readonly client: SourceClient;
   readonly path: string;
+  readonly parameters: JsonObject | undefined;
   readonly folderCount: number;
   readonly changes: WatchChanges;
   readonly openHold: OpenHold;
@@ -51,6 +51,8 @@ export class SavedSecret {
         path,
         signal,
         locate,
+        parameters: options.parameters,
+        resumed: this.#state,
         now: context.now,
         folderCount: options.folderCount,
         changes: options.changes,
@@ -99,7 +101,7 @@ export class SavedSecret {
     const { leaseId: id, expiresAtMs: expiresMs = 0 } = source;
     const before = this.#state?.lease;
     const lease = id === undefined ? undefined : { id, expiresMs, saved: source.save()?.revealText() ?? '' };
-    this.#state = { fields: source.revealFields(), version: source.version, lease };
+    this.#state = { fields: source.revealFields(), version: source.version, validity: source.validity, lease };
     if (before !== undefined && before.id !== id) this.#options.onReplace(before);
     this.#options.onChange();
   }

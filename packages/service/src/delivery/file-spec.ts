@@ -10,7 +10,12 @@ export interface FileSpec {
 
 export type FileSource =
   /** A path that ends with a slash is a folder of a KV mount. Each secret below it is a field. */
-  { readonly kind: 'secret'; readonly path: string } | { readonly kind: 'svid' } | CertificateRequest;
+  | { readonly kind: 'secret'; readonly path: string; readonly parameters?: SourceParameters }
+  | { readonly kind: 'svid' }
+  | CertificateRequest;
+
+/** The body of a write. A source that has one is written to instead of read. */
+export type SourceParameters = { readonly [name: string]: string | readonly string[] | SourceParameters };
 
 /** A certificate from a PKI role, for a key that the agent generates. */
 export interface CertificateRequest {

@@ -1,4 +1,4 @@
-// The filters of templates. They replace all of Liquid's own, which accept a missing value and escape for HTML.
+// The filters of templates. They replace all of Liquid's own, which accept a missing value.
 import { isUtf8 } from 'node:buffer';
 import { toValue } from 'liquidjs';
 import { quoteForShell } from './shell-syntax.ts';
@@ -6,7 +6,7 @@ import { indentWidthMax } from './limits.ts';
 import { TemplateError } from './template-error.ts';
 
 /** The number of declared parameters, after the value, is the number of arguments that a template must give. */
-type Filter = (value: unknown, argument: unknown) => unknown;
+type Filter = (value: unknown, first: unknown, second: unknown) => unknown;
 
 export const filters: ReadonlyMap<string, Filter> = new Map<string, Filter>([
   ['default', (value, fallback) => ((toValue(value) ?? '') === '' ? fallback : value)],
@@ -21,10 +21,68 @@ export const filters: ReadonlyMap<string, Filter> = new Map<string, Filter>([
   ['strip', (value) => toText(value).trim()],
   ['upcase', (value) => toText(value).toUpperCase()],
   ['downcase', (value) => toText(value).toLowerCase()],
+  [
+    'capitalize',
+    (value) =>
+      toText(value)
+        .toLowerCase()
+        .replace(/^./u, (first) => first.toUpperCase()),
+  ],
+  ['lstrip', (value) => toText(value).trimStart()],
+  ['rstrip', (value) => toText(value).trimEnd()],
+  ['strip_newlines', (value) => toText(value).replace(/[\r\n]+/g, '')],
+  ['escape', (value) => toText(value).replace(/[&<>"']/g, escapeForXml)],
+  ['escape_once', (value) => toText(value).replace(/[<>"']|&(?!#?\w{1,32};)/g, escapeForXml)],
+  ['url_decode', (value) => decodeURIComponent(toText(value).replaceAll('+', ' '))],
+  ['append', (value, suffix) => toText(value) + toText(suffix)],
+  ['prepend', (value, prefix) => toText(prefix) + toText(value)],
+  ['replace', (value, search, text) => split(value, search).join(toText(text))],
+  ['replace_first', (value, search, text) => replaceOne('indexOf', value, search, text)],
+  ['replace_last', (value, search, text) => replaceOne('lastIndexOf', value, search, text)],
+  ['remove', (value, search) => split(value, search).join('')],
+  ['remove_first', (value, search) => replaceOne('indexOf', value, search, '')],
+  ['remove_last', (value, search) => replaceOne('lastIndexOf', value, search, '')],
+  ['split', (value, separator) => dropEmptyTail(split(value, separator))],
+  ['join', (value, separator) => toList(value).map(toText).join(toText(separator))],
+  ['first', (value) => toList(value).at(0)],
+  ['last', (value) => toList(value).at(-1)],
+  ['size', (value) => toSequence(value).length],
+  [
+    'slice',
+    (value, start, length) =>
+      toSequence(value)
+        .slice(toInteger(start))
+        .slice(0, Math.max(0, toInteger(length))),
+  ],
+  ['truncate', (value, length, ending) => truncate(toText(value), toInteger(length), toText(ending))],
 ]);
 
+/** The filters whose last argument is optional, with its default. */
+export const defaultArguments: ReadonlyMap<string, unknown> = new Map<string, unknown>([
+  ['join', ' '],
+  ['slice', 1],
+  ['truncate', '...'],
+]);
+
+/** Reports whether a filter searches its value for its first argument. */
+export const isSearchingFilter = (name: string): boolean => /^(replace|remove|split)/.test(name);
+
+/** Returns the number of characters that a filter would add by repeating an argument, without building the result. */
+export function measureRepetition(name: string, [value, first, second]: readonly unknown[]): number {
+  if (name === 'replace') return split(value, first).length * toText(second).length;
+  return name === 'join' ? toList(value).length * toText(first).length : 0;
+}
+
 /** The filters that take far longer to replace a character than to copy it. */
-export const escapingFilters: ReadonlySet<string> = new Set(['yaml', 'properties', 'url_encode', 'shell', 'indent']);
+export const escapingFilters: ReadonlySet<string> = new Set([
+  'yaml',
+  'properties',
+  'url_encode',
+  'shell',
+  'indent',
+  'escape',
+  'escape_once',
+]);
 
 /**
  * Returns a string unchanged, and any other value as JSON.
@@ -43,6 +101,34 @@ function toJson(value: unknown): string {
     throw new TemplateError('a decoded value is not UTF-8, so a filter cannot use it as text');
   return JSON.stringify(plain);
 }
+
+function toList(value: unknown): readonly unknown[] {
+  if (!Array.isArray(value)) throw new TemplateError('a filter needs a list');
+  return value;
+}
+
+const toSequence = (value: unknown): string | readonly unknown[] => (typeof value === 'string' ? value : toList(value));
+
+function toInteger(value: unknown): number {
+  if (typeof value !== 'number' || !Number.isInteger(value)) throw new TemplateError('a filter needs a whole number');
+  return value;
+}
+
+const split = (value: unknown, separator: unknown): readonly string[] => toText(value).split(toText(separator));
+const dropEmptyTail = (parts: readonly string[]): readonly string[] => parts.slice(0, parts.findLastIndex(Boolean) + 1);
+
+function replaceOne(find: 'indexOf' | 'lastIndexOf', ...values: readonly unknown[]): string {
+  const [text = '', search = '', replacement = ''] = values.map(toText);
+  const index = text[find](search);
+  return index < 0 ? text : text.slice(0, index) + replacement + text.slice(index + search.length);
+}
+
+function truncate(text: string, length: number, ending: string): string {
+  return text.length <= length ? text : text.slice(0, Math.max(0, length - ending.length)) + ending;
+}
+
+const escapeForXml = (character: string): string =>
+  ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' })[character] ?? '&#39;';
 
 const toHex = (character: string, digits: number): string =>
   (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(digits, '0');

@@ -14,6 +14,7 @@ import {
   sourcesPerWorkloadMax,
   untrustedCertificatesMax,
 } from './limits.ts';
+import { type AllowedWrites, parameterKeys, parseParameters } from './parse-parameters.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
 import { ConfigError, type Setting } from './setting.ts';
 
@@ -28,6 +29,7 @@ export const fileKeys: readonly string[] = [
   'prefix',
   'password',
   ...certificateKeys,
+  ...parameterKeys,
 ];
 
 interface FilesOptions {
@@ -35,6 +37,8 @@ interface FilesOptions {
   readonly hasTokenFile: boolean;
   /** The directory to which `template_file` is relative. Without it, no setting can name a local file. */
   readonly templateDirectory?: string;
+  /** Defaults to `none`. */
+  readonly allowedWrites?: AllowedWrites;
 }
 
 /**
@@ -94,20 +98,23 @@ function listNamedSources(file: Setting): ReturnType<Setting['asEntries']> | und
   const entries = file.get('sources').optional?.asEntries();
   if (entries === undefined) return undefined;
   if (entries.length === 0) file.get('sources').fail('must name at least one source');
-  for (const key of ['from', ...certificateKeys]) file.get(key).optional?.fail('cannot be combined with sources');
+  for (const key of ['from', ...certificateKeys, ...parameterKeys])
+    file.get(key).optional?.fail('cannot be combined with sources');
   for (const [name, source] of entries) {
     if (!/^(?!(true|false|nil|null|empty|blank|and|or|not|contains|forloop)$)[A-Za-z_]\w*$/.test(name))
       source.fail('must be named with letters, digits and _, and not with a keyword of Liquid');
-    if (!source.isText) source.allowKeys(['from', ...certificateKeys]);
+    if (!source.isText) source.allowKeys(['from', ...certificateKeys, ...parameterKeys]);
   }
   return entries;
 }
 
 /** @param file - A path, or a mapping with `from`. */
-function parseSource(file: Setting, { hasSpiffe }: FilesOptions): FileSource {
+function parseSource(file: Setting, { hasSpiffe, allowedWrites = 'none' }: FilesOptions): FileSource {
   const from = file.isText ? file : file.get('from');
   const path = from.asSourcePath();
   if (path === 'svid' && !hasSpiffe) from.fail('is svid, but the workload has no spiffe');
+  const parameters = file.isText ? undefined : parseParameters(file, certificateKeys, allowedWrites);
+  if (parameters !== undefined) return { kind: 'secret', path, parameters };
   const [, mount, role] = /^(.+)\/(?:issue|sign)\/([^/]+)$/.exec(path) ?? [];
   const certificateSetting = file.isText
     ? undefined

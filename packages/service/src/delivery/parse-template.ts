@@ -12,13 +12,14 @@ import {
   TypeGuards,
   Value,
 } from 'liquidjs';
-import { filters } from './filters.ts';
+import { defaultArguments, filters } from './filters.ts';
 import { templateDepthMax } from './limits.ts';
 import { locateError, TemplateError } from './template-error.ts';
 
 /** None of these tags reads a file. */
 const tagNames: readonly string[] = ['if', 'unless', 'for', 'assign', 'capture', 'comment', 'raw'];
 
+const argumentCounts = ['no argument', 'one argument', 'two arguments'];
 const syntaxProblem = 'the syntax is not valid Liquid, or a block has no end tag';
 const goProblem = "the syntax is not valid Liquid; Vault Agent's templates must be converted";
 
@@ -95,8 +96,9 @@ class StrictParser extends Parser {
       if (filter === undefined)
         throw new TemplateError(`the filter "${name}" is unknown; the filters are ${[...filters.keys()].join(', ')}`);
       const positional = args.filter((argument) => TypeGuards.isValueToken(argument));
-      if (args.length !== filter.length - 1 || positional.length !== args.length)
-        throw new TemplateError(`the filter "${name}" takes ${filter.length === 1 ? 'no' : 'one'} argument`);
+      const counts = [filter.length - 1, ...(defaultArguments.has(name) ? [filter.length - 2] : [])];
+      if (!counts.includes(args.length) || positional.length !== args.length)
+        throw new TemplateError(`the filter "${name}" takes ${argumentCounts[filter.length - 1]}`);
       for (const argument of positional) this.#checkOperand(argument);
     }
   }
