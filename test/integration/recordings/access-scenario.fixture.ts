@@ -39,7 +39,9 @@ export async function runAccessScenario(context: ScenarioContext): Promise<void>
   const { id: spare } = await write('identity/entity-alias', { name: 'spare', ...alias, canonical_id: other['id'] });
   await context.send({ operation: 'delete', path: `identity/entity-alias/id/${spare as string}` });
   await write('identity/group', { name: 'web', policies: ['reader'], member_entity_ids: [entity['id'], other['id']] });
-  await write('identity/group', { name: 'gone' });
+  const merged = await write('identity/entity', { name: 'merged' });
+  await write('identity/group', { name: 'gone', member_entity_ids: [merged['id']] });
+  await write('identity/entity/merge', { to_entity_id: other['id'], from_entity_ids: [merged['id']] });
   await context.send({ operation: 'delete', path: 'identity/group/name/gone' });
   await context.send({ operation: 'delete', path: 'identity/entity/name/gone' });
   for (const role of ['nomad', 'gone'])

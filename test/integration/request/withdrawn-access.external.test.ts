@@ -358,8 +358,6 @@ describe("other groups do not displace a group's deny rule", () => {
     await addGroup('banned', 'banned');
     const { client_token: token } = await logIn([...names(128), 'banned']);
     expect(await fetchStatus('GET', 'sys/mounts', { token })).toBe(403);
-    await Promise.all(names(128).map((name) => addGroup(name, '')));
-    await expect(logIn([...names(128), 'banned'])).rejects.toThrow('at most 128 group aliases');
   });
 
   test('among inherited groups', async () => {
@@ -369,9 +367,6 @@ describe("other groups do not displace a group's deny rule", () => {
     await write('identity/group', { policies: 'banned', member_group_ids: groups.map(({ id }) => id) });
     expect(await fetchStatus('GET', 'sys/mounts', { token })).toBe(403);
     expect(await fetchStatus('GET', 'auth/token/lookup-self', { token })).toBe(200);
-    for (const _round of names(3))
-      await Promise.all(groups.map(({ id }) => write('identity/group', { member_group_ids: id })));
-    expect((await node.call('GET', 'auth/token/lookup-self', { token })).text).toContain('more than 512 groups');
   });
 });
 

@@ -23,6 +23,7 @@ import {
   entityCodec,
   type Group,
   groupCodec,
+  type GroupsChanged,
   type IdentityFact,
   membershipsCodec,
   oidcConfigCodec,
@@ -55,9 +56,11 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'groupRemoved':
       return removeGroup(state, fact.id);
     case 'membersChanged':
-      for (const member of fact.removed) leave(state, member, fact.groupId);
-      for (const member of fact.added) join(state, member, fact.groupId);
+      for (const memberId of fact.removed) changeGroups(state, { memberId, added: [], removed: [fact.groupId] });
+      for (const memberId of fact.added) changeGroups(state, { memberId, added: [fact.groupId], removed: [] });
       return undefined;
+    case 'groupsChanged':
+      return changeGroups(state, fact);
     case 'oidcKeyStored':
       state.put(oidcSigningKeyStorageKey(fact.name), oidcKeyCodec.encode(fact));
       state.wake(oidcSigningKeyStorageKey(fact.name), fact.nextRotationMs);
@@ -216,19 +219,21 @@ function readGroupIds(state: WritableState, member: string): readonly string[] {
   return read(state, groupMembershipsStorageKey(member), membershipsCodec)?.groupIds ?? [];
 }
 
-function join(state: WritableState, member: string, groupId: string): void {
-  const groupIds = readGroupIds(state, member);
-  const epoch = read(state, groupStorageKey(groupId), groupCodec)?.memberEpoch ?? 0;
-  state.put(groupMembersPrefix(groupId) + member, epoch === 0 ? emptyValue : encodeCounter(epoch));
-  if (!groupIds.includes(groupId))
-    state.put(groupMembershipsStorageKey(member), membershipsCodec.encode({ groupIds: [...groupIds, groupId] }));
-}
-
-function leave(state: WritableState, member: string, groupId: string): void {
-  const groupIds = readGroupIds(state, member).filter((id) => id !== groupId);
-  state.delete(groupMembersPrefix(groupId) + member);
-  if (groupIds.length === 0) state.delete(groupMembershipsStorageKey(member));
-  else state.put(groupMembershipsStorageKey(member), membershipsCodec.encode({ groupIds }));
+function changeGroups(state: WritableState, { memberId, added, removed }: GroupsChanged): undefined {
+  const before = readGroupIds(state, memberId);
+  const groupIds = new Set(before);
+  for (const groupId of removed) {
+    state.delete(groupMembersPrefix(groupId) + memberId);
+    groupIds.delete(groupId);
+  }
+  for (const groupId of added) {
+    const epoch = read(state, groupStorageKey(groupId), groupCodec)?.memberEpoch ?? 0;
+    state.put(groupMembersPrefix(groupId) + memberId, epoch === 0 ? emptyValue : encodeCounter(epoch));
+    groupIds.add(groupId);
+  }
+  if (groupIds.size === 0) state.delete(groupMembershipsStorageKey(memberId));
+  else if (removed.length > 0 || groupIds.size > before.length)
+    state.put(groupMembershipsStorageKey(memberId), membershipsCodec.encode({ groupIds: [...groupIds] }));
 }
 
 function leaveAll(state: WritableState, member: string): void {

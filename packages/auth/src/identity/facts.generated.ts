@@ -619,6 +619,18 @@ export const oidcSubjectImportedCodec: wire.MessageCodec<OidcSubjectImported> = 
   subject: wire.text(2),
 });
 
+/** Adds one member to groups and removes it from others. Apply rewrites the member's `Memberships` once. */
+export interface GroupsChanged {
+  readonly memberId: string;
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+export const groupsChangedCodec: wire.MessageCodec<GroupsChanged> = wire.message({
+  memberId: wire.text(1),
+  added: wire.repeatedText(2),
+  removed: wire.repeatedText(3),
+});
+
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
   | ({ readonly type: 'entityRemoved' } & Removed)
@@ -655,7 +667,8 @@ export type IdentityFact =
   | ({ readonly type: 'oidcGrantStored' } & OidcGrant)
   | ({ readonly type: 'oidcGrantRemoved' } & Removed)
   | ({ readonly type: 'oidcIdTokensExpired' } & Removed)
-  | ({ readonly type: 'oidcSubjectImported' } & OidcSubjectImported);
+  | ({ readonly type: 'oidcSubjectImported' } & OidcSubjectImported)
+  | ({ readonly type: 'groupsChanged' } & GroupsChanged);
 export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
@@ -693,6 +706,7 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   oidcGrantRemoved: [34, removedCodec],
   oidcIdTokensExpired: [35, removedCodec],
   oidcSubjectImported: [36, oidcSubjectImportedCodec],
+  groupsChanged: [80, groupsChangedCodec],
 });
 
 /** State record of the groups that a member belongs to directly. */

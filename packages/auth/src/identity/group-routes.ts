@@ -11,10 +11,17 @@ import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupNameIndexKey, groupPrefix } from './keys.ts';
-import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
+import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax, rewrittenMembershipsMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { validateEnforcedMembers } from './mfa/ancestor-members.ts';
-import { listDirectGroups, findGroupByName, readGroup } from './read-identity.ts';
+import {
+  listDirectGroups,
+  findGroupByName,
+  readGroup,
+  readStoredGroupIds,
+  resolveDescendantGroups,
+  tooManyGroups,
+} from './read-identity.ts';
 import { summarizeGroup, formatGroup, listMemberIds, getMemberKind } from './replies.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -110,27 +117,38 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   const before = new Set(present);
   const added = [...wanted].filter((member) => !before.has(member));
   const removed = present.filter((member) => !wanted.has(member));
-  if (added.length + removed.length > memberChangesPerRequestMax)
-    throw fieldError('member_entity_ids', `changes more than ${memberChangesPerRequestMax} members at once`);
-  await mapYielding(added, (member) => {
-    if (listDirectGroups(state, member).length >= groupsPerMemberMax)
-      throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);
-  });
+  await validateMemberLimits(scan, added, removed);
   await validateEnforcedMembers(call, group, added);
   if (added.length + removed.length === 0) return [];
   return [{ type: 'membersChanged', groupId: group.id, added, removed }];
 }
 
+async function validateMemberLimits(
+  { state }: Call,
+  added: readonly string[],
+  removed: readonly string[],
+): Promise<void> {
+  if (added.length + removed.length > memberChangesPerRequestMax)
+    throw fieldError('member_entity_ids', `changes more than ${memberChangesPerRequestMax} members at once`);
+  const countGroups = (member: string): number => readStoredGroupIds(state, member).length;
+  const counts = await mapYielding([...added, ...removed], countGroups);
+  if (counts.reduce((sum, count) => sum + count, 0) > rewrittenMembershipsMax)
+    throw fieldError(
+      'member_entity_ids',
+      `changes members with more than ${rewrittenMembershipsMax} memberships in total; change fewer at once`,
+    );
+  await mapYielding(added, (member) => {
+    if (countGroups(member) >= groupsPerMemberMax && listDirectGroups(state, member).length >= groupsPerMemberMax)
+      throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);
+  });
+}
+
 function requireNoCycle(call: Call, groupId: string, members: ReadonlySet<string>): void {
-  const pending = [groupId];
-  const seen = new Set<string>();
-  for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
-    if (members.has(current))
-      throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
-    if (seen.has(current) || seen.size > groupsPerMemberMax) continue;
-    seen.add(current);
-    pending.push(...listDirectGroups(call.state, current).map((parent) => parent.id));
-  }
+  if (members.size === 0) return;
+  const { groups, isTruncated } = resolveDescendantGroups(call.state, [groupId]);
+  if (members.has(groupId) || groups.some((parent) => members.has(parent.id)))
+    throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
+  if (isTruncated) throw fieldError('member_group_ids', `must be empty, because the group is in ${tooManyGroups}`);
 }
 
 function requireGroup(call: Call, wanted: string): Group {

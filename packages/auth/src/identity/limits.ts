@@ -9,9 +9,16 @@ export const nameLengthMax = 512;
 /** Maximum policies per entity or group. */
 export const policiesPerEntityOrGroupMax = 64;
 /** Maximum number of groups that an entity or group can directly belong to. */
-export const groupsPerMemberMax = 128;
-/** Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all. */
-export const effectiveGroupsPerEntityMax = 512;
+export const groupsPerMemberMax = 1_024;
+/**
+ * Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all, and a write depends on
+ * up to three keys for each, which must fit in `keysPerDecisionMax` with the policies.
+ */
+export const effectiveGroupsPerEntityMax = 2_048;
+/** Maximum memberships of an entity and its groups. Densely nested groups could otherwise have millions. */
+export const membershipsPerEntityMax = 65_536;
+/** Maximum total memberships of the members that one request adds or removes. Apply rewrites each member's list. */
+export const rewrittenMembershipsMax = 131_072;
 /** Maximum members added or removed by one request. */
 export const memberChangesPerRequestMax = 1_000;
 /** Maximum aliases per entity. */
@@ -30,5 +37,5 @@ export const signingKeyVersionsMax = 32;
  * How long clients may cache the JWKS. Caching is safe because each signing key is published well before its first use.
  */
 export const jwksCacheSeconds = 30;
-/** Maximum length of an identity token, in characters. */
-export const signedTokenLengthMax = 65_536;
+/** Maximum length of an identity token, in characters. It fits the names of 2,048 groups. */
+export const signedTokenLengthMax = 262_144;

@@ -76,7 +76,7 @@ function buildNewEntityFacts(options: {
 export function diffExternalGroupMemberships(
   state: Pick<ReadableState, 'get'>,
   options: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
-): readonly IdentityFact[] {
+): readonly Extract<IdentityFact, { readonly type: 'groupsChanged' }>[] {
   const { mountAccessor, entityId } = options;
   const aliases = ignoreConflicts(
     state,
@@ -87,17 +87,16 @@ export function diffExternalGroupMemberships(
     // Ignore stale group aliases. Older releases did not delete an alias when its group stopped using it.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);
+  const reported = new Set(reportedIds);
   // Reject the login instead of ignoring the extra groups, because one of them may carry a deny policy.
-  if (reportedIds.length > groupsPerMemberMax)
+  if (reported.size > groupsPerMemberMax)
     throw new LockstepError('failed-precondition', `a login may match at most ${groupsPerMemberMax} group aliases`);
   const present = listDirectGroups(state, entityId).filter((group) => group.isExternal);
-  const mountGroups = present.filter(({ aliasId }) => readAlias(state, aliasId)?.mountAccessor === mountAccessor);
-  const added = reportedIds.filter((id) => !present.some((group) => group.id === id));
-  const removed = mountGroups.filter((group) => !reportedIds.includes(group.id)).map((group) => group.id);
-  return [
-    ...added.map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [entityId], removed: [] })),
-    ...removed.map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [], removed: [entityId] })),
-  ];
+  const mountGroups = present.filter(({ aliasId }) => readAlias(aliases, aliasId)?.mountAccessor === mountAccessor);
+  const presentIds = new Set(present.map(({ id }) => id));
+  const added = [...reported].filter((id) => !presentIds.has(id));
+  const removed = mountGroups.map(({ id }) => id).filter((id) => !reported.has(id));
+  return added.length + removed.length === 0 ? [] : [{ type: 'groupsChanged', memberId: entityId, added, removed }];
 }
 
 export function toMetadataPairs(metadata: { readonly [key: string]: string }): readonly Pair[] {

@@ -2,11 +2,9 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
-import { groupMembershipsStorageKey } from './keys.ts';
-import { aliasesPerEntityMax, mergedIdsPerEntityMax } from './limits.ts';
-import { mfaSecretsStorageKey } from './mfa/keys.ts';
+import { aliasesPerEntityMax, groupsPerMemberMax, mergedIdsPerEntityMax } from './limits.ts';
 import { readMfaSecrets } from './mfa/records.ts';
-import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
+import { listDirectGroups, readAlias, readEntity, readStoredGroupIds } from './read-identity.ts';
 
 type MergeInput = FieldValues<typeof entityMergeFields>;
 
@@ -55,15 +53,12 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   );
   if (retained.length > aliasesPerEntityMax)
     throw new LockstepError('invalid-input', `an entity has at most ${aliasesPerEntityMax} aliases`);
-  // Apply adds the groups and secrets to those of the target, which may be near a limit.
-  for (const buildKey of [groupMembershipsStorageKey, mfaSecretsStorageKey]) call.state.version(buildKey(target.id));
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
   if (mergedIds.length > mergedIdsPerEntityMax)
     throw new LockstepError(
       'invalid-input',
       `at most ${mergedIdsPerEntityMax} entities can be merged into one; move their aliases instead`,
     );
-  const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
   return {
     facts: [
       { type: 'entityStored', ...target, updatedMs: call.now, mergedIds },
@@ -71,12 +66,25 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
       ...retained
         .filter((one) => one.ownerId !== to)
         .map((one): IdentityFact => ({ type: 'aliasStored', ...one, ownerId: to, updatedMs: call.now })),
-      ...[...groups].map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [to], removed: [] })),
+      ...moveGroups(call, merged, to),
       ...moveMfaSecrets(call, merged, input),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
     reply: {},
   };
+}
+
+function moveGroups({ state }: Call, sources: readonly Entity[], memberId: string): readonly IdentityFact[] {
+  const present = listDirectGroups(state, memberId);
+  const groupIds = new Set(present.map(({ id }) => id));
+  for (const source of sources) {
+    const newIds = readStoredGroupIds(state, source.id).filter((id) => !groupIds.has(id));
+    for (const { id } of listDirectGroups(state, source.id, newIds)) groupIds.add(id);
+    if (groupIds.size > Math.max(groupsPerMemberMax, present.length))
+      throw new LockstepError('invalid-input', `the merged entity would be in more than ${groupsPerMemberMax} groups`);
+  }
+  const added = [...groupIds].slice(present.length);
+  return added.length === 0 ? [] : [{ type: 'groupsChanged', memberId, added, removed: [] }];
 }
 
 function moveMfaSecrets({ state }: Call, sources: readonly Entity[], input: MergeInput): readonly IdentityFact[] {

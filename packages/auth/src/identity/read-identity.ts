@@ -1,4 +1,5 @@
 import { readCounter } from '@lockstep/contract/counter';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type Alias,
@@ -20,7 +21,7 @@ import {
   groupMembershipsStorageKey,
   groupMembersPrefix,
 } from './keys.ts';
-import { effectiveGroupsPerEntityMax } from './limits.ts';
+import { effectiveGroupsPerEntityMax, membershipsPerEntityMax } from './limits.ts';
 
 type PointReader = Pick<ReadableState, 'get'>;
 
@@ -73,17 +74,18 @@ export function findGroupByName(state: PointReader, name: string): Group | undef
   return id === undefined ? undefined : readGroup(state, id);
 }
 
-/**
- * Returns the groups that an entity or group directly belongs to. Skips deleted groups and those already in `known`.
- */
+/** Returns the IDs in a member's record, including those of deleted groups and ended memberships. */
+export function readStoredGroupIds(state: PointReader, memberId: string): readonly string[] {
+  return read(state, groupMembershipsStorageKey(memberId), decodeMemberships)?.groupIds ?? [];
+}
+
+/** Returns those of `groupIds` that an entity or group directly belongs to. Skips deleted groups. */
 export function listDirectGroups(
   state: PointReader,
   memberId: string,
-  known?: ReadonlyMap<string, Group>,
+  groupIds: readonly string[] = readStoredGroupIds(state, memberId),
 ): readonly Group[] {
-  const groupIds = read(state, groupMembershipsStorageKey(memberId), decodeMemberships)?.groupIds ?? [];
   return groupIds
-    .filter((id) => known?.has(id) !== true)
     .map((id) => readGroup(state, id))
     .filter((found) => found !== undefined)
     .filter((found) => isCurrentGroupMember(state, found, memberId));
@@ -105,11 +107,10 @@ export interface Identity {
   readonly entity: Entity;
   /** Reads the entity's aliases. Any login can update an alias, so only a decision that needs them should read them. */
   readonly readAliases: () => readonly Alias[];
-  /**
-   * The entity's direct groups, followed by its inherited groups. The list may be truncated once it exceeds
-   * `effectiveGroupsPerEntityMax`.
-   */
+  /** The entity's direct groups, followed by its inherited groups. */
   readonly groups: readonly Group[];
+  /** True if the groups exceed a limit. The list may then lack a group with a deny rule, so it must grant nothing. */
+  readonly isTruncated: boolean;
   /** Storage keys read to resolve the entity and its groups. A cache can compare their versions. */
   readonly keys: readonly string[];
 }
@@ -129,23 +130,16 @@ export function resolveIdentity(
   if (found === undefined) return undefined;
   const readAliases = (): readonly Alias[] =>
     found.aliasIds.map((id) => readAlias(state, id)).filter((known) => known !== undefined);
-  const groups = new Map<string, Group>();
-  const pending = [entityId];
-  for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
-    if (groups.size > effectiveGroupsPerEntityMax) break;
-    for (const parent of listDirectGroups(trackingReader, member, groups)) {
-      const isFromLogin = parent.isExternal && member === entityId;
-      if (isFromLogin && !isMountEnabled(readAlias(trackingReader, parent.aliasId)?.mountAccessor ?? '')) continue;
-      groups.set(parent.id, parent);
-      pending.push(parent.id);
-    }
-  }
-  return { entity: found, readAliases, groups: [...groups.values()], keys };
+  const { groups, isTruncated } = walkGroups(trackingReader, [entityId], (group, memberId) => {
+    if (!group.isExternal || memberId !== entityId) return true;
+    const aliases = ignoreConflicts(state, 'a changed alias changes its group');
+    return isMountEnabled(readAlias(aliases, group.aliasId)?.mountAccessor ?? '');
+  });
+  return { entity: found, readAliases, groups, isTruncated, keys };
 }
 
 /**
  * Returns the groups of one namespace that contain an entity or group of its ancestors, directly or through other groups.
- * The list may be truncated once it exceeds `effectiveGroupsPerEntityMax`.
  *
  * @param state - The identity store of the descendant namespace.
  * @param memberIds - The entity and its groups in the ancestor namespaces.
@@ -153,19 +147,37 @@ export function resolveIdentity(
 export function resolveDescendantGroups(
   state: PointReader,
   memberIds: readonly string[],
-): Pick<Identity, 'groups' | 'keys'> {
+): Pick<Identity, 'groups' | 'isTruncated' | 'keys'> {
   const keys: string[] = [];
-  const trackingReader = trackKeys(state, keys);
+  return { ...walkGroups(trackKeys(state, keys), memberIds, () => true), keys };
+}
+
+/** Describes the limits that a truncated list of groups exceeds. It follows "is in" in a message. */
+export const tooManyGroups: string = `more than ${effectiveGroupsPerEntityMax} groups, or in groups with more than ${membershipsPerEntityMax} memberships in other groups`;
+
+/** Finds the direct and inherited groups of the members, breadth first. */
+function walkGroups(
+  state: PointReader,
+  memberIds: readonly string[],
+  isActive: (group: Group, memberId: string) => boolean,
+): Pick<Identity, 'groups' | 'isTruncated'> {
   const groups = new Map<string, Group>();
   const pending = [...memberIds];
-  for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
-    if (groups.size > effectiveGroupsPerEntityMax) break;
-    for (const parent of listDirectGroups(trackingReader, member, groups)) {
-      groups.set(parent.id, parent);
-      pending.push(parent.id);
+  let membershipCount = 0;
+  // The loop also visits the members that it adds.
+  for (const memberId of pending) {
+    const storedIds = readStoredGroupIds(state, memberId);
+    const newIds = storedIds.filter((id) => !groups.has(id));
+    for (const group of listDirectGroups(state, memberId, newIds)) {
+      if (!isActive(group, memberId)) continue;
+      groups.set(group.id, group);
+      pending.push(group.id);
     }
+    membershipCount += storedIds.length;
+    if (groups.size > effectiveGroupsPerEntityMax || membershipCount > membershipsPerEntityMax)
+      return { groups: [...groups.values()], isTruncated: true };
   }
-  return { groups: [...groups.values()], keys };
+  return { groups: [...groups.values()], isTruncated: false };
 }
 
 /** Returns a reader that appends each key that it reads to `keys`. */

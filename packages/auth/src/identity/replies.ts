@@ -47,9 +47,7 @@ export function formatAlias(call: Call, alias: Alias): JsonObject {
 export function formatEntity(call: Call, entity: Entity): JsonObject {
   const isEnabled = (accessor: string): boolean => call.cluster.loginMount(accessor) !== undefined;
   const groups = resolveIdentity(call.state, entity.id, isEnabled)?.groups.map(({ id }) => id) ?? [];
-  const direct = listDirectGroups(call.state, entity.id)
-    .map(({ id }) => id)
-    .filter((id) => groups.includes(id));
+  const direct = new Set(listDirectGroups(call.state, entity.id).map(({ id }) => id));
   return {
     id: entity.id,
     name: entity.name,
@@ -64,8 +62,8 @@ export function formatEntity(call: Call, entity: Entity): JsonObject {
     policies: entity.policies,
     merged_entity_ids: nullIfEmpty(entity.mergedIds),
     group_ids: groups,
-    direct_group_ids: direct,
-    inherited_group_ids: groups.filter((id) => !direct.includes(id)),
+    direct_group_ids: groups.filter((id) => direct.has(id)),
+    inherited_group_ids: groups.filter((id) => !direct.has(id)),
     namespace_id: call.namespace.id,
   };
 }

@@ -7,7 +7,7 @@ import { buildDeletion } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
-import { tokenLengthMax } from '../signed-token/limits.ts';
+import { parsedTokenLengthMax } from '../signed-token/limits.ts';
 import { applyJwtFact } from './apply.ts';
 import { buildOidcAuthUrl } from './auth-url.ts';
 import { handleCallback, handlePostedCallback } from './callback.ts';
@@ -39,7 +39,7 @@ const clientNonce = secretField(
 // This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and gets the
 // parser's error message.
 const jwtField = secretField(
-  trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax })),
+  trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * parsedTokenLengthMax })),
 );
 const authUrlFields = {
   role,

@@ -67,7 +67,7 @@ describe('an invalid token', () => {
     ['five parts', `${validToken}.a.b`, malformed],
     ['padding', `${header}=.${claims}.${signature}`, malformed],
     ['an inner newline', `${header}.\n${claims}.${signature}`, malformed],
-    ['an oversized payload', `${header}.${'a'.repeat(40_000)}.${signature}`, malformed],
+    ['an oversized payload', `${header}.${'a'.repeat(300_000)}.${signature}`, malformed],
     ['an unknown extension', `${encodePart({ alg: 'RS256', crit: ['x'], x: 1 })}.${claims}.${signature}`, malformed],
     ['an unencoded payload', `${encodePart({ alg: 'RS256', b64: false })}.${claims}.${signature}`, malformed],
     [

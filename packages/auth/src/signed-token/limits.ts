@@ -1,7 +1,6 @@
-/**
- * Maximum length of a JWT, which is parsed before authentication. Tokens with hundreds of groups have roughly ten
- * thousand characters.
- */
+/** Maximum length of any JWT. An ID token with the distinguished names of 1,000 groups has about 100,000 characters. */
+export const parsedTokenLengthMax: number = 256 * 1024;
+/** Maximum length of a workload's JWT, or of a client secret. */
 export const tokenLengthMax: number = 32 * 1024;
 /** Maximum public keys per JWT issuer. All are tried if a token has no key ID. */
 export const publicKeysPerIssuerMax = 32;

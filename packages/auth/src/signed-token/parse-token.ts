@@ -1,7 +1,7 @@
 import { isObject } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { tokenLengthMax } from './limits.ts';
+import { parsedTokenLengthMax } from './limits.ts';
 
 /** A decoded JWT. Its contents are untrusted until the signature is verified. */
 export interface ParsedToken {
@@ -21,7 +21,7 @@ export type TokenHeader = Pick<ParsedToken, 'algorithm' | 'keyId'>;
  */
 export function parseToken(text: string): ParsedToken {
   const parts = text.split('.');
-  if (text.length > tokenLengthMax || parts.length !== 3 || !parts.every((part) => /^[\w-]+$/.test(part)))
+  if (text.length > parsedTokenLengthMax || parts.length !== 3 || !parts.every((part) => /^[\w-]+$/.test(part)))
     throw malformedTokenError();
   const [header, claims] = [parts[0] ?? '', parts[1] ?? ''].map(decodeSegment);
   const algorithm = header?.['alg'];

@@ -14,6 +14,7 @@ import {
   resolveIdentity,
   readEntity,
   resolveDescendantGroups,
+  tooManyGroups,
 } from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -276,10 +277,10 @@ function resolveGroupGrants(
   return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
     const level = readScope(runtime, id);
     const state = runtime.state(level.mounts.identity);
-    const { groups, keys } = resolveDescendantGroups(state, memberIds);
+    const { groups, isTruncated, keys } = resolveDescendantGroups(state, memberIds);
     lacksMfa ||= isAnyGroupEnforced(state, groups);
     memberIds.push(...groups.map((group) => group.id));
-    requireGroupsWithinLimit(memberIds.length - 1);
+    if (isTruncated || memberIds.length - 1 > effectiveGroupsPerEntityMax) denyExcessGroups();
     versions.push(...readVersions(runtime, level.mounts.identity, keys));
     const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, versions: [...versions] };
     const grant = buildGrant(runtime, level, groups.flatMap(({ policies }) => policies).sort(), member);
@@ -302,7 +303,7 @@ function readTokenIdentity(
   if (entityId === '') return undefined;
   const identity = readIdentity(runtime, scope, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
-  requireGroupsWithinLimit(identity.groups.length);
+  if (identity.isTruncated) denyExcessGroups();
   return {
     identity,
     versions: readVersions(runtime, scope.mounts.identity, identity.keys),
@@ -312,12 +313,8 @@ function readTokenIdentity(
 }
 
 /** Denies the request instead of ignoring the excess groups, because one of them could have a deny rule. */
-function requireGroupsWithinLimit(count: number): void {
-  if (count > effectiveGroupsPerEntityMax)
-    throw new LockstepError(
-      'denied',
-      `permission denied: the entity is in more than ${effectiveGroupsPerEntityMax} groups`,
-    );
+function denyExcessGroups(): never {
+  throw new LockstepError('denied', `permission denied: the entity is in ${tooManyGroups}`);
 }
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */

@@ -75,7 +75,8 @@ export class AclCache {
     if (entry === undefined) return acl;
     if (entry.expanded.size >= expandedAclsMax) entry.expanded.clear();
     entry.expanded.set(identity.entity.id, expanded);
-    this.#grow(entry, acl.size - baseAcl.size + expandedAclOverhead);
+    // The stamp of an entity in many groups takes more memory than its rules.
+    this.#grow(entry, acl.size - baseAcl.size + expandedAclOverhead + Math.floor(expanded.stamp.length / 20));
     return acl;
   }
 

@@ -1,6 +1,10 @@
 // The access that an owner can pass on to its services. See "No escalation" in docs/design/services.md.
-import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
-import { findGroupByName, resolveDescendantGroups, toMetadataMap } from '@lockstep/auth/identity/read-identity';
+import {
+  findGroupByName,
+  resolveDescendantGroups,
+  tooManyGroups,
+  toMetadataMap,
+} from '@lockstep/auth/identity/read-identity';
 import type { Acl } from '@lockstep/policy/acl';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
@@ -32,8 +36,9 @@ export function findGroupAcl(runtime: PermissionSource, scope: Scope, name: stri
   const state = runtime.state(scope.mounts.identity);
   const group = findGroupByName(state, name);
   if (group === undefined) return 'which does not exist';
-  const groups = [group, ...resolveDescendantGroups(state, [group.id]).groups];
-  if (groups.length > effectiveGroupsPerEntityMax) return `which is in more than ${effectiveGroupsPerEntityMax} groups`;
+  const parents = resolveDescendantGroups(state, [group.id]);
+  if (parents.isTruncated) return `which is in ${tooManyGroups}`;
+  const groups = [group, ...parents.groups];
   const policies = [...new Set(groups.flatMap((one) => one.policies))].filter((one) => one !== rootPolicyName).sort();
   return runtime.acls.compile(scope.id, runtime.state(scope.mounts.policy), policies).forIdentity({
     entity: undefined,

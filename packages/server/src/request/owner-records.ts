@@ -1,6 +1,6 @@
 // Compares the place of a service with the owner records. See "Owner records" in docs/design/services.md.
-import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
-import { findGroupByName, listDirectGroups } from '@lockstep/auth/identity/read-identity';
+import { effectiveGroupsPerEntityMax, membershipsPerEntityMax } from '@lockstep/auth/identity/limits';
+import { findGroupByName, listDirectGroups, readStoredGroupIds } from '@lockstep/auth/identity/read-identity';
 import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getLoginMount, isPlaceAllowed } from '@lockstep/service/places';
@@ -29,12 +29,17 @@ export function listOwnerRecords(runtime: Reader, scope: Scope, owner: string): 
   const id = findGroupByName(identities, owner)?.id ?? '';
   const groups = new Map([[id, { id, name: owner }]]);
   const records: OwnerRecord[] = [];
+  let membershipCount = 0;
   for (const group of groups.values()) {
     const record = findOwnerRecord(runtime, scope, group);
     if (record !== undefined) records.push(record);
     // A group with more ancestors cannot own a service.
-    else if (groups.size <= effectiveGroupsPerEntityMax)
-      for (const parent of listDirectGroups(identities, group.id)) groups.set(parent.id, parent);
+    else if (groups.size <= effectiveGroupsPerEntityMax + 1 && membershipCount <= membershipsPerEntityMax) {
+      const storedIds = readStoredGroupIds(identities, group.id);
+      const newIds = storedIds.filter((one) => !groups.has(one));
+      for (const parent of listDirectGroups(identities, group.id, newIds)) groups.set(parent.id, parent);
+      membershipCount += storedIds.length;
+    }
   }
   return records;
 }

@@ -1,5 +1,4 @@
 import type { MfaEnforcement } from '../facts.generated.ts';
-import { effectiveGroupsPerEntityMax } from '../limits.ts';
 import type { Identity } from '../read-identity.ts';
 import { findMfaMethod, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
 
@@ -22,8 +21,12 @@ export interface MfaSubject {
 /** Returns the constraints that a login must satisfy, from the enforcements of its namespace and the ancestors. */
 export function listMfaConstraints(configs: MfaConfigChain, subject: MfaSubject): readonly MfaConstraint[] {
   const constraints: MfaConstraint[] = [];
+  if (configs.every(({ enforcements }) => enforcements.length === 0)) return constraints;
+  const { entity, groups = [] } = subject.identity ?? {};
+  // Merging an entity into another must not remove its enforcements.
+  const ids = new Set(entity && [entity.id, ...entity.mergedIds, ...groups.map(({ id }) => id)]);
   for (const [depth, { enforcements, namespacePath }] of [...configs.entries()].reverse())
-    for (const { name, methodIds } of enforcements.filter((enforcement) => appliesTo(enforcement, subject)))
+    for (const { name, methodIds } of enforcements.filter((enforcement) => appliesTo(enforcement, subject, ids)))
       constraints.push({
         // Clients receive the constraints by name, so one namespace's enforcement must not hide another's.
         name: constraints.some((other) => other.name === name) ? namespacePath + name : name,
@@ -43,14 +46,15 @@ export function isMfaSatisfied({ methods }: MfaConstraint, satisfiedMfa: readonl
   return satisfiedMfa.some((alternatives) => alternatives.split(' ').every((id) => accepted.has(id)));
 }
 
-function appliesTo(enforcement: MfaEnforcement, { mountAccessor, mountType, identity }: MfaSubject): boolean {
+function appliesTo(
+  enforcement: MfaEnforcement,
+  { mountAccessor, mountType, identity }: MfaSubject,
+  ids: ReadonlySet<string>,
+): boolean {
   if (enforcement.mountAccessors.includes(mountAccessor) || enforcement.mountTypes.includes(mountType)) return true;
   if (mountAccessor === '' && enforcement.mountAccessors.length + enforcement.mountTypes.length > 0) return true;
   if (identity === undefined) return false;
-  const { entity, groups } = identity;
-  // Merging an entity into another must not remove its enforcements.
-  const ids = new Set([entity.id, ...entity.mergedIds, ...groups.map(({ id }) => id)]);
   // A truncated list of groups may lack the enforcement's group.
-  if (groups.length > effectiveGroupsPerEntityMax && enforcement.groupIds.length > 0) return true;
+  if (identity.isTruncated && enforcement.groupIds.length > 0) return true;
   return enforcement.entityIds.some((id) => ids.has(id)) || enforcement.groupIds.some((id) => ids.has(id));
 }

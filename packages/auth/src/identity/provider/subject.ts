@@ -4,9 +4,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { OidcClient, OidcGrant, OidcProvider } from '../facts.generated.ts';
-import { effectiveGroupsPerEntityMax } from '../limits.ts';
 import { renderClaims } from '../oidc/claims.ts';
-import { resolveIdentity } from '../read-identity.ts';
+import { resolveIdentity, tooManyGroups } from '../read-identity.ts';
 import { buildTemplateIdentity } from '../template-identity.ts';
 import { readSubjectClaim } from './import-subject.ts';
 import { createOAuthError, type OAuthError } from './oauth-reply.ts';
@@ -49,8 +48,7 @@ export function resolveSubject(
   const found = resolveIdentity(call.state, grant.entityId, isMountEnabled);
   if (found === undefined || found.entity.isDisabled || call.cluster.isContained(grant.links))
     return { refusal: 'identity entity was not found or is disabled' };
-  if (found.groups.length > effectiveGroupsPerEntityMax)
-    return { refusal: `identity entity is in more than ${effectiveGroupsPerEntityMax} groups` };
+  if (found.isTruncated) return { refusal: `identity entity is in ${tooManyGroups}` };
   if (grant.loginAccessor !== '' && !isMountEnabled(grant.loginAccessor))
     return { refusal: 'the auth method of the login is disabled' };
   if (!call.cluster.satisfiesMfa(grant)) return { refusal: mfaRequiredMessage };

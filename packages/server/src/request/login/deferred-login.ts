@@ -71,5 +71,5 @@ export function listCurrentMethodFacts(
 }
 
 function changesGroups({ facts, isNew }: ResolvedLoginEntity): boolean {
-  return !isNew && facts.some(({ type }) => type === 'membersChanged');
+  return !isNew && facts.some(({ type }) => type === 'groupsChanged');
 }

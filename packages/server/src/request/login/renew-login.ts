@@ -55,7 +55,7 @@ async function leaveGroups(
 ): Promise<void> {
   const state = ignoreConflicts(runtime.state(mount), 'leaving a group twice is harmless');
   const facts = diffExternalGroupMemberships(state, reported)
-    .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
-    .map((fact) => ({ mount, factVersion: runtime.factVersion, fact: identityFacts.encode(fact) }));
+    .filter(({ removed }) => removed.length > 0)
+    .map((fact) => ({ mount, factVersion: runtime.factVersion, fact: identityFacts.encode({ ...fact, added: [] }) }));
   await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }
