@@ -9,8 +9,16 @@ export type ServiceDefinition = {
   /** The name of an identity group. */
   readonly owner: string;
   readonly runs_on: ServicePlace;
-  /** Maps a prefix to `PATH`, or a variable to `PATH#FIELD`, as in `.lockstep-env`. A KV path has no `data/`. */
-  readonly env?: { readonly [name: string]: string };
+  /** Secrets whose fields become variables of the same names. A later secret overrides an earlier one, and `env` all. */
+  readonly env_from?: readonly string[];
+  /** Maps a prefix to `PATH`, or a variable to `PATH#FIELD`, a `value` or a `template`. A KV path has no `data/`. */
+  readonly env?: { readonly [name: string]: string | ServiceFile };
+  /** The variables that must be set and not empty. An empty list differs from an absent one. */
+  readonly require?: readonly string[];
+  /** The requests that the program sends itself, by API path. */
+  readonly allow?: { readonly [path: string]: readonly ('read' | 'update')[] };
+  /** `max_parallel` is a number of hosts, such as `2`, or a percentage, such as `25%`. */
+  readonly rollout?: { readonly max_parallel: string };
   /** Maps a file name to the settings that a CSI volume accepts. */
   readonly files?: { readonly [name: string]: ServiceFile };
   /** The services that may call this one. */
@@ -19,13 +27,20 @@ export type ServiceDefinition = {
 
 /** `mount` is the auth method's path. It defaults to `kubernetes` or `jwt`. */
 export type ServicePlace =
-  | { readonly hosts: string }
+  /** One host group, or a sorted list of several. */
+  | { readonly hosts: string | readonly string[] }
   /** The service account, as `NAMESPACE/NAME`. */
   | { readonly kubernetes: string; readonly mount?: string }
   | { readonly github: ServiceRepository; readonly mount?: string }
   | { readonly gitlab: ServiceRepository; readonly mount?: string };
 
-export type ServiceRepository = { readonly repository: string; readonly branch: string };
+/** A job must match each member. `branch` and `tag` exclude each other, and may end with `*`. */
+export type ServiceRepository = {
+  readonly repository: string;
+  readonly branch?: string;
+  readonly tag?: string;
+  readonly environment?: string;
+};
 
 /** See "A file" in docs/delivery/agent-configuration.md. */
 export type ServiceFile = { readonly [key: string]: string | readonly string[] | ServiceFile };
@@ -42,14 +57,14 @@ export type Service = ServiceDefinition & {
 };
 
 /** What an agent, a CSI driver or `lockstep run` obtains for the service. */
-export type ServiceDelivery = {
-  readonly env: { readonly [name: string]: string };
+export type ServiceDelivery = Pick<ServiceDefinition, 'env_from' | 'require'> & {
+  readonly env: NonNullable<ServiceDefinition['env']>;
   /** The definition's files, with each PKI role replaced by the derived one. */
   readonly files: { readonly [name: string]: ServiceFile };
   /** Null if the namespace has no SPIFFE mount. */
   readonly spiffe: {
     readonly id: string;
-    /** For example `spiffe/role/service-orders`, or `spiffe/role/hosts-web` on hosts. */
+    /** For example `spiffe/role/service-orders`, or that of the first host group: `spiffe/role/hosts-web`. */
     readonly role: string;
     /** The SPIFFE IDs of the definition's peers. */
     readonly peers: readonly string[];

@@ -1,16 +1,16 @@
 // START HERE: expands a definition into the objects that derive from it, and into what an agent delivers.
 import { parseBoolean } from '@lockstep/contract/fields';
-import type { ServiceDelivery, ServiceFile } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceDelivery, ServiceFile } from '@lockstep/contract/service-reports';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedObject } from './derived-object.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { deriveLoginRole } from './login-role.ts';
 import {
-  getHostGroupRoleName,
   getServiceIdPath,
   getServicePath,
   getServicePolicyName,
   getServiceRoleName,
-  spiffeMount,
+  getSpiffeRolePath,
 } from './names.ts';
 import { type CertificateNeed, type DelegatedAccess, listNeeds, type Need } from './needs.ts';
 import type { ParsedService } from './parse-definition.ts';
@@ -61,7 +61,7 @@ export function expandService(
   const place = definition.runs_on;
   const needs = listNeeds(service, environment);
   const spiffe = requireSpiffeIfUsed(service, environment);
-  const role = `${spiffeMount}role/${'hosts' in place ? getHostGroupRoleName(place.hosts) : getServiceRoleName(name)}`;
+  const role = getSpiffeRolePath(name, listPlaceGroups(place)[0]);
   const minting: readonly DerivedObject[] =
     spiffe === undefined || 'hosts' in place
       ? []
@@ -97,7 +97,7 @@ export function expandService(
       ...pkiRoles.values(),
     ],
     delivery: {
-      env: definition.env ?? {},
+      ...selectVariables(definition),
       files: Object.fromEntries(files),
       spiffe: spiffe === undefined ? null : { id: toId(name), role, peers: (definition.peers ?? []).map(toId) },
     },
@@ -108,6 +108,15 @@ export function expandService(
       (path) => !reports.includes(path) && (path !== spiffeReportPath || findSpiffeUse(service) !== undefined),
     ),
   };
+}
+
+/** Omits the keys that a definition does not use, because an earlier agent refuses those that it does not know. */
+function selectVariables({
+  env = {},
+  env_from,
+  require,
+}: ServiceDefinition): Omit<ServiceDelivery, 'files' | 'spiffe'> {
+  return { env, ...(env_from && { env_from }), ...(require && { require }) };
 }
 
 const listReportAccess = (apiPath: string): readonly DelegatedAccess[] =>
@@ -162,7 +171,7 @@ function formatNeedRules(name: string, need: Need): string {
   if (watched !== undefined) return formatEventRules(watched, ['read']);
   const leases =
     need.kind === 'dynamic-credential' ? formatRule(`sys/leases/revoke/${need.apiPath}/*`, ['update']) : '';
-  return formatRule(need.apiPath, ['read']) + leases;
+  return formatRule(need.apiPath, [need.capability]) + leases;
 }
 
 /** Replaces the PKI roles of a file, or of one of its `sources`, and selects a key type that the role accepts. */

@@ -2,7 +2,7 @@
 export const nameLengthMax = 63;
 /** Maximum size of a definition in JSON. It equals the limit on the files of a CSI volume. */
 export const definitionBytesMax: number = 16 * 1024;
-/** Maximum entries of `env`, and of `files`. An agent writes at most 100 files for a workload. */
+/** Maximum entries of each of `env`, `allow` and `files`. An agent writes at most 100 files for a workload. */
 export const entriesMax = 48;
 /** Maximum different paths of a service. Each needs rules in two policies. */
 export const needsMax = 64;
@@ -10,6 +10,8 @@ export const needsMax = 64;
 export const pathLengthMax = 256;
 /** Maximum length of a key of `env`. A prefix also names a file. */
 export const variableNameLengthMax = 100;
+/** Maximum host groups of a service. Its transaction may rewrite the policy of each old and each new group. */
+export const groupsPerServiceMax = 8;
 /** Maximum peers of a service. */
 export const peersMax = 256;
 /** Maximum entries of an owner record's `runs_on`. Each write and check of a service compares its place with all. */

@@ -50,11 +50,19 @@ function bindPlace(
     const names = { bound_service_account_namespaces: [namespace], bound_service_account_names: [account] };
     return { kind: 'kubernetes-role', types: ['kubernetes'], binding: { ...names, audience: loginAudience } };
   }
-  // Neither the ref of a pull request nor a tag with the branch's name matches.
+  const { repository, branch, tag, environment } = 'github' in place ? place.github : place.gitlab;
+  const [ref, type, folder] = tag === undefined ? [branch, 'branch', 'heads'] : [tag, 'tag', 'tags'];
+  // Neither the ref of a pull request nor a tag with a branch's name matches that branch.
   const claims =
     'github' in place
-      ? { repository: place.github.repository, ref: `refs/heads/${place.github.branch}` }
-      : { project_path: place.gitlab.repository, ref: place.gitlab.branch, ref_type: 'branch' };
-  const binding = { role_type: 'jwt', user_claim: 'sub', bound_audiences: [loginAudience], bound_claims: claims };
+      ? { repository, ...(ref !== undefined && { ref: `refs/${folder}/${ref}` }) }
+      : { project_path: repository, ...(ref !== undefined && { ref, ref_type: type }) };
+  const binding = {
+    role_type: 'jwt',
+    user_claim: 'sub',
+    bound_audiences: [loginAudience],
+    bound_claims: { ...claims, ...(environment !== undefined && { environment }) },
+    ...(ref?.endsWith('*') === true && { bound_claims_type: 'glob' }),
+  };
   return { kind: 'jwt-role', types: ['jwt', 'oidc'], binding };
 }

@@ -23,6 +23,10 @@ export const getServiceRoleName = (service: string): string => serviceRolePrefix
 /** Returns the name of a host group's AppRole, policy and SPIFFE role. */
 export const getHostGroupRoleName = (group: string): string => `hosts-${group}`;
 
+/** Returns the role that mints a service's SVIDs on the hosts of `group`, or else in a pod or job. */
+export const getSpiffeRolePath = (service: string, group: string | undefined): string =>
+  `${spiffeMount}role/${group === undefined ? getServiceRoleName(service) : getHostGroupRoleName(group)}`;
+
 export const getServicePath = (service: string): string => `sys/services/${service}`;
 
 export const getOwnerRecordPath = (owner: string): string => `sys/service-owners/${owner}`;

@@ -18,8 +18,8 @@ export type Need = {
   readonly mount: string;
 } & (
   | {
-      /** The credentials are those of a database mount. */
-      readonly kind: 'kv-v1' | 'kv-v2' | 'dynamic-credential' | 'static-credential' | 'other';
+      /** The credentials are those of a database mount. An entry of `allow` is `allowed`, and no agent reads it. */
+      readonly kind: 'kv-v1' | 'kv-v2' | 'dynamic-credential' | 'static-credential' | 'other' | 'allowed';
       /** The fields that the definition selects by name. */
       readonly fields: readonly string[];
     }
@@ -36,7 +36,7 @@ export type DelegatedAccess = Pick<Need, 'keyPath' | 'apiPath'> & {
 type MountFinder = Pick<ServiceEnvironment, 'findMount'>;
 
 /**
- * Lists the needs of a service, one for each path.
+ * Lists the needs of a service, one for each path of a source, and one for each capability in `allow`.
  *
  * @throws {ServiceError} If a path is in no mount, or does not fit its mount.
  */
@@ -51,13 +51,25 @@ export function listNeeds(service: ParsedService, environment: MountFinder): rea
 export function resolveNeeds(service: ParsedService, environment: MountFinder): readonly (Need | ServiceError)[] {
   const declared = service.sources.filter(({ source }) => source.kind !== 'svid');
   const byPath = Map.groupBy(declared, ({ path }) => path);
-  if (byPath.size > needsMax)
+  const allowed = Object.entries(service.definition.allow ?? {});
+  if (byPath.size + allowed.length > needsMax)
     return [new ServiceError(service.name, [], `must have at most ${needsMax} different paths`)];
-  return [...byPath].map(([path, entries]) => {
+  const delivered = [...byPath].map(([path, entries]) => {
     const keyPath = entries[0]?.keyPath ?? [];
     const need = resolveNeed({ keyPath, path }, entries, environment);
     return typeof need === 'string' ? new ServiceError(service.name, keyPath, `names "${path}", ${need}`) : need;
   });
+  const requested = allowed.flatMap(([path, capabilities]): readonly (Need | ServiceError)[] => {
+    const [keyPath, mount] = [['allow', path], environment.findMount(path)];
+    const refuse = (rule: string): readonly ServiceError[] => [new ServiceError(service.name, keyPath, rule)];
+    if (mount === undefined || !path.startsWith(mount.path)) return refuse('is not a path within a secrets engine');
+    // The derived roles of these engines limit a service to its own names.
+    if (mount.type === 'pki' || mount.type === 'spiffe')
+      return refuse('is in a PKI or SPIFFE mount; request a certificate in files');
+    const need = { kind: 'allowed', keyPath, path, apiPath: path, mount: mount.path, fields: [] } as const;
+    return capabilities.map((capability) => ({ ...need, capability }));
+  });
+  return [...delivered, ...requested];
 }
 
 /** Returns the need, or a clause that says why the path cannot be one. */

@@ -37,7 +37,7 @@ test.each<[object, string, string]>([
   ],
   [{ env: { '1A': 'secret/a' } }, 'env.1A', 'no leading digit'],
   [{ env: { LD_PRELOAD: 'secret/a#b' } }, 'env.LD_PRELOAD', 'reserved variable'],
-  [{ env: { PORT: 8080 } }, 'env.PORT', 'literal values are not supported'],
+  [{ env: { PORT: 8080 } }, 'env.PORT', 'write a literal as {value: TEXT}'],
   [file({ form: 'secret/a' }), 'files.f.form', 'template, prefix'],
   [{ env: { A: 'secret/a#' } }, 'env.A', 'PATH or PATH#FIELD'],
   [{ env: { DB: 'secret/a', db: 'secret/b' } }, 'env.db', 'both would write db.env'],

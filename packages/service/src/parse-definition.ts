@@ -2,11 +2,10 @@
 import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
-import type { CertificateRequest, FileSource, FileSpec } from './delivery/file-spec.ts';
-import { isReservedVariable } from './delivery/reserved-variables.ts';
-import { variableNamePattern } from './delivery/shell-syntax.ts';
+import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
+import { parseServiceVariables } from './delivery/parse-variables.ts';
 import type { ServiceDefinition, ServiceFile } from '@lockstep/contract/service-reports';
-import { definitionBytesMax, entriesMax, peersMax, variableNameLengthMax } from './limits.ts';
+import { definitionBytesMax, entriesMax, peersMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';
 import { parsePlace } from './places.ts';
 import { type KeyPath, ServiceError } from './service-error.ts';
@@ -16,12 +15,15 @@ export interface ParsedService {
   readonly name: string;
   /** In canonical form: keys and peers are sorted, scalars are text, and empty members are omitted. */
   readonly definition: ServiceDefinition;
-  /** One for each entry of `env`, and for each source of a file. */
+  /** The entries of `env_from`, `env` and `require`, in that order. */
+  readonly variables: readonly Mapping[];
+  readonly files: readonly FileSpec[];
+  /** One for each source of a variable or a file. */
   readonly sources: readonly DeclaredSource[];
 }
 
 export interface DeclaredSource {
-  /** The entry of `env`, the file, or the entry of a file's `sources`. */
+  /** The entry of `env_from`, `env` or `files`, or that of its `sources`. */
   readonly keyPath: KeyPath;
   /** The path as it is written, without a field. */
   readonly path: string;
@@ -31,6 +33,18 @@ export interface DeclaredSource {
 }
 
 const dnsNamePattern = /^(?=.{1,253}$)(\*\.)?([a-z\d_]([\w-]*[a-z\d_])?\.)*(?!\d+$)[a-z\d]([\w-]*[a-z\d])?$/i;
+
+export const definitionKeys: readonly (keyof ServiceDefinition)[] = [
+  'owner',
+  'runs_on',
+  'env_from',
+  'env',
+  'require',
+  'files',
+  'allow',
+  'peers',
+  'rollout',
+];
 
 /** The settings of a service's file. A definition cannot name a file on the host. */
 export const serviceFileKeys: readonly string[] = fileKeys.filter((key) => key !== 'template_file');
@@ -47,7 +61,7 @@ export function parseDefinition(name: string, input: unknown): ParsedService {
   if (Buffer.byteLength(text) > definitionBytesMax)
     throw new ServiceError(name, [], `must have at most ${definitionBytesMax} bytes as JSON`);
   try {
-    return { name, ...parseRoot(parseSettings(text, name).allowKeys(['owner', 'runs_on', 'env', 'files', 'peers'])) };
+    return { name, ...parseRoot(parseSettings(text, name).allowKeys(definitionKeys)) };
   } catch (error) {
     if (error instanceof SettingError) throw new ServiceError(name, error.path, error.rule);
     throw error instanceof ConfigError ? new ServiceError(name, [], 'is nested too deeply, or malformed') : error;
@@ -58,7 +72,15 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   const owner = root.get('owner').asText(/^\P{Cc}{1,512}$/u, 'the name of an identity group');
   const place = parsePlace(root.get('runs_on'));
   const [env, files] = [listEntries(root.get('env')), listEntries(root.get('files'))];
-  const variables = env.map(([key, setting]) => parseVariable(key, setting));
+  const variables = parseServiceVariables(root);
+  const listTexts = (key: string): readonly string[] =>
+    root
+      .get(key)
+      .asOptionalList()
+      .map((item) => item.asText());
+  const [whole, required] = [listTexts('env_from'), [...new Set(listTexts('require'))].sort()];
+  const [allow, rollout] = [listEntries(root.get('allow')), root.get('rollout').optional];
+  if (!('hosts' in place)) rollout?.fail('needs runs_on.hosts, because only agents take part in a rollout');
   requireDistinctFiles(env, files);
   const specs = files.length === 0 ? [] : parseFiles(root.get('files'), { hasSpiffe: true, hasTokenFile: true });
   const sources = specs.flatMap((spec) => listFileSources(spec, root.get('files').get(spec.name)));
@@ -69,13 +91,21 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   const definition = {
     owner,
     runs_on: place,
-    ...(env.length === 0 ? {} : { env: Object.fromEntries(env.map(([key, value]) => [key, value.asText()])) }),
+    ...(whole.length === 0 ? {} : { env_from: whole }),
+    ...(env.length === 0 ? {} : { env: Object.fromEntries(env.map(([key, value]) => [key, toVariable(value)])) }),
+    ...(root.get('require').optional && { require: required }),
     ...(files.length === 0 ? {} : { files: Object.fromEntries(files.map(([key, file]) => [key, toFile(file)])) }),
+    ...(allow.length === 0 ? {} : { allow: Object.fromEntries(allow.map(parseAllowedPath)) }),
     ...(peers.length === 0 ? {} : { peers }),
+    ...(rollout && { rollout: parseRollout(rollout) }),
   };
   return {
     definition,
-    sources: [...variables, ...sources.toSorted((a, b) => compare(a.keyPath.join('/'), b.keyPath.join('/')))],
+    variables,
+    files: specs,
+    sources: [variables.flatMap((mapping, index) => listVariableSources(mapping, index, root)), sources].flatMap(
+      (list) => list.toSorted((a, b) => compare(a.keyPath.join('/'), b.keyPath.join('/'))),
+    ),
   };
 }
 
@@ -88,21 +118,39 @@ function listEntries(mapping: Setting): ReturnType<Setting['asEntries']> {
   return entries.length <= entriesMax ? entries : mapping.fail(`must have at most ${entriesMax} entries`);
 }
 
-function parseVariable(name: string, setting: Setting): DeclaredSource {
-  if (!variableNamePattern.test(name) || name.length > variableNameLengthMax)
-    setting.fail(`must be named with up to ${variableNameLengthMax} letters, digits and _, and no leading digit`);
-  const [path = '', field] = setting.asText(/^[^#]+(#[^#\s\p{Cc}]+)?$/u, 'PATH or PATH#FIELD').split('#');
-  if (!path.includes('/'))
-    setting.fail('must be the path of a secret, such as secret/shop/orders; literal values are not supported');
-  if (field !== undefined && isReservedVariable(name))
-    setting.fail('is a reserved variable, because it can make a program load other code; choose another name');
-  return { keyPath: ['env', name], path, source: { kind: 'secret', path: requireExactPath(path, setting) }, field };
+function listVariableSources(mapping: Mapping, index: number, root: Setting): readonly DeclaredSource[] {
+  if (mapping.kind === 'value' || mapping.kind === 'required') return [];
+  const { name } = mapping;
+  const setting = name === undefined ? root.get('env_from') : root.get('env').get(name);
+  const entry = name === undefined ? ['env_from', index] : ['env', name];
+  return (mapping.kind === 'template' ? mapping.paths : [mapping.path]).map((path, at) => {
+    const sourceName = mapping.kind === 'template' ? mapping.format.sourceNames?.[at] : undefined;
+    return {
+      keyPath: sourceName === undefined ? entry : [...entry, 'sources', sourceName],
+      path,
+      source: { kind: 'secret', path: requireExactPath(path, setting) },
+      field: mapping.kind === 'field' ? mapping.field : undefined,
+    };
+  });
+}
+
+function parseAllowedPath([path, setting]: readonly [string, Setting]): readonly [string, ('read' | 'update')[]] {
+  const capabilities = setting.asList().map((item) => item.asChoice(['read', 'update'] as const));
+  return [
+    requireExactPath(path, setting, 'one API path, such as transit/encrypt/shop'),
+    [...new Set(capabilities)].sort(),
+  ];
+}
+
+function parseRollout(rollout: Setting): NonNullable<ServiceDefinition['rollout']> {
+  const limit = rollout.allowKeys(['max_parallel']).get('max_parallel');
+  return { max_parallel: limit.asText(/^([1-9]\d{0,3}|([1-9]\d?|100)%)$/, 'from 1 to 9999, or from 1% to 100%') };
 }
 
 /** An agent writes `env`, `peers`, and a file for each prefix. */
 function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: ReturnType<Setting['asEntries']>): void {
   const taken = new Set(['env', 'peers']);
-  for (const [prefix, setting] of env.filter(([, value]) => !value.asText().includes('#'))) {
+  for (const [prefix, setting] of env.filter(([, value]) => value.isText && !value.asText().includes('#'))) {
     const file = `${prefix.toLowerCase()}.env`;
     if (taken.has(file)) setting.fail(`differs from another prefix only in case, and both would write ${file}`);
     taken.add(file);
@@ -129,9 +177,8 @@ function listFileSources({ name, sources, format }: FileSpec, file: Setting): re
   });
 }
 
-function requireExactPath(path: string, setting: Setting): string {
-  if (!pathPattern.test(path) || !path.includes('/'))
-    setting.fail(`must name one secret, such as secret/shop/orders, with ${pathRule}`);
+function requireExactPath(path: string, setting: Setting, what = 'one secret, such as secret/shop/orders'): string {
+  if (!pathPattern.test(path) || !path.includes('/')) setting.fail(`must name ${what}, with ${pathRule}`);
   if (/^(sys|auth|identity|cubbyhole)\//i.test(path))
     setting.fail('cannot name a path below sys/, auth/, identity/ or cubbyhole/');
   return path;
@@ -153,10 +200,12 @@ function parsePeers(peers: Setting): readonly string[] {
   return names.size <= peersMax ? [...names].sort() : peers.fail(`must have at most ${peersMax} services`);
 }
 
+const toVariable = (value: Setting): string | ServiceFile => (value.isText ? value.asText() : toFile(value));
+
 function toFile(file: Setting): ServiceFile {
   const toValue = (value: Setting): ServiceFile[string] => {
     if (value.isMapping) return toFile(value);
-    return value.isText ? value.asText() : value.asList().map((item) => item.asText());
+    return value.isText ? value.asText(/^/) : value.asList().map((item) => item.asText());
   };
   return Object.fromEntries(sortEntries(file).map(([key, value]) => [key, toValue(value)]));
 }

@@ -1,55 +1,68 @@
 // Parses the place of a service and the places of an owner record, and compares them.
+import { isDeepStrictEqual } from 'node:util';
 import { ConfigError, parseJsonSettings, type Setting } from './delivery/setting.ts';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import type { ServicePlace } from '@lockstep/contract/service-reports';
-import { ownerPlacesBytesMax } from './limits.ts';
+import type { ServicePlace, ServiceRepository } from '@lockstep/contract/service-reports';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { groupsPerServiceMax, ownerPlacesBytesMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule, spiffeAuthMount } from './names.ts';
 
 const kinds = ['hosts', 'kubernetes', 'github', 'gitlab'] as const;
+const jobConditions = ['branch', 'tag', 'environment'] as const;
 
 /** The pattern of each value, with the words that complete "must be …". */
 type PlaceSyntax = {
-  readonly [Key in 'hosts' | 'kubernetes' | 'repository' | 'branch']: readonly [pattern: RegExp, rule: string];
+  readonly [Key in 'hosts' | 'kubernetes' | keyof ServiceRepository]: readonly [pattern: RegExp, rule: string];
 };
 
-const exactSyntax: PlaceSyntax = {
+const refPattern = /^(?!refs\/)(?=.{1,255}$)[\w.+@/-]*\*?$/;
+
+const serviceSyntax: PlaceSyntax = {
   hosts: [namePattern, `the name of a host group: ${nameRule}`],
   kubernetes: [
     /^[a-z\d][a-z\d-]{0,62}\/[a-z\d][a-z\d.-]{0,252}$/,
     'a service account as NAMESPACE/NAME, without a wildcard',
   ],
   repository: [/^(?=.{1,255}$)[\w.-]+(\/[\w.-]+)+$/, 'a path such as acme/shop, without a wildcard'],
-  branch: [/^(?!refs\/)[\w.+@/-]{1,255}$/, 'the name of one branch, without a wildcard or refs/'],
+  branch: [refPattern, 'a branch without refs/, or its start and a final *'],
+  tag: [refPattern, 'a tag without refs/, or its start and a final *'],
+  environment: [/^(?! )[\w ./-]{1,255}(?<! )$/, 'the name of one environment, without a wildcard'],
 };
 
 const allowPrefix = (key: keyof PlaceSyntax, prefix: RegExp): RegExp =>
-  new RegExp(`${exactSyntax[key][0].source}|^${prefix.source}\\*$`);
+  new RegExp(`${serviceSyntax[key][0].source}|^${prefix.source}\\*$`);
 
-const wildcardSyntax: PlaceSyntax = {
+const recordSyntax: PlaceSyntax = {
+  ...serviceSyntax,
   hosts: [allowPrefix('hosts', /[a-z\d-]*/), 'the name of a host group, or its start and a final *'],
   kubernetes: [allowPrefix('kubernetes', /[a-z\d./-]*/), 'NAMESPACE/NAME, or its start and a final *'],
   // Anyone can register an organization whose name starts like another.
   repository: [allowPrefix('repository', /([\w.-]+\/[\w./-]*)?/), 'a path such as acme/shop, acme/shop-* or acme/*'],
-  branch: [allowPrefix('branch', /(?!refs\/)[\w.+@/-]*/), 'a branch without refs/, or its start and a final *'],
+  environment: [allowPrefix('environment', /[\w ./-]*/), 'an environment, or its start and a final *'],
 };
 
 /** @throws {ConfigError} */
-export function parsePlace(place: Setting, syntax: PlaceSyntax = exactSyntax): ServicePlace {
+export function parsePlace(place: Setting, syntax: PlaceSyntax = serviceSyntax): ServicePlace {
   const [kind, ...others] = kinds.filter((key) => place.get(key).optional !== undefined);
   place.allowKeys([...kinds, 'mount']);
   if (kind === undefined || others.length > 0) return place.fail(`must have exactly one of ${kinds.join(', ')}`);
   const [value, given] = [place.get(kind), place.get('mount').optional];
   if (kind === 'hosts') {
     given?.fail('cannot be combined with hosts');
-    return { hosts: value.asText(...syntax.hosts) };
+    const [first = '', ...rest] = [...new Set(value.asList().map((group) => group.asText(...syntax.hosts)))].sort();
+    if (rest.length >= groupsPerServiceMax) value.fail(`must have at most ${groupsPerServiceMax} groups`);
+    return { hosts: rest.length === 0 ? first : [first, ...rest] };
   }
   const mount =
     given === undefined ? {} : { mount: given.asText(pathPattern, `the path of an auth method: ${pathRule}`) };
   if (kind === 'kubernetes') return { kubernetes: value.asText(...syntax.kubernetes), ...mount };
-  value.allowKeys(['repository', 'branch']);
+  value.allowKeys(['repository', ...jobConditions]);
+  const conditions = jobConditions.filter((key) => value.get(key).optional !== undefined);
+  if (conditions.length === 0) value.fail('needs branch, tag or environment');
+  if (conditions.includes('branch')) value.get('tag').optional?.fail('cannot be combined with branch');
   const repository = {
     repository: value.get('repository').asText(...syntax.repository),
-    branch: value.get('branch').asText(...syntax.branch),
+    ...Object.fromEntries(conditions.map((key) => [key, value.get(key).asText(...syntax[key])])),
   };
   return kind === 'github' ? { github: repository, ...mount } : { gitlab: repository, ...mount };
 }
@@ -65,7 +78,7 @@ export function parseAllowedPlaces(entries: readonly unknown[]): readonly Servic
     throw fieldError('runs_on', `must have at most ${ownerPlacesBytesMax} bytes as JSON`);
   try {
     const list = parseJsonSettings({ runs_on: JSON.parse(text) }).get('runs_on');
-    return list.asOptionalList().map((entry) => parsePlace(entry, wildcardSyntax));
+    return list.asOptionalList().map((entry) => parsePlace(entry, recordSyntax));
   } catch (error) {
     throw error instanceof ConfigError
       ? new LockstepError('invalid-input', error.message, { field: 'runs_on' })
@@ -80,20 +93,30 @@ export function getLoginMount(place: ServicePlace): string {
 }
 
 /**
- * Reports whether a place lies within an entry of an owner record. Case matters, as it does in a login.
+ * Reports whether a place lies within an entry of an owner record: it has each of the entry's conditions, and none is wider.
+ * Each host group may lie within another entry. Case matters, as it does in a login.
  *
  * @param loginMount - The current path of the place's auth method, such as `auth/jwt/`.
  */
 export function isPlaceAllowed(allowed: readonly ServicePlace[], place: ServicePlace, loginMount: string): boolean {
-  const values = listValues(place);
-  const matches = (pattern: string, index: number): boolean =>
-    pattern.endsWith('*') ? values[index]?.startsWith(pattern.slice(0, -1)) === true : values[index] === pattern;
-  return allowed.some((entry) => getLoginMount(entry) === loginMount && listValues(entry).every(matches));
+  const entries = allowed.filter((entry) => getLoginMount(entry) === loginMount).flatMap(listConditions);
+  // A prefix has no `*`, so the same test finds whether one pattern includes another.
+  const includes = (pattern: string, value: string | undefined): boolean =>
+    pattern.endsWith('*') ? value?.startsWith(pattern.slice(0, -1)) === true : value === pattern;
+  return listConditions(place).every((own) =>
+    entries.some((entry) => Object.entries(entry).every(([key, pattern]) => includes(pattern, own[key]))),
+  );
 }
 
-function listValues(place: ServicePlace): readonly string[] {
-  if ('hosts' in place) return ['hosts', place.hosts];
-  if ('kubernetes' in place) return ['kubernetes', place.kubernetes];
-  const [kind, { repository, branch }] = 'github' in place ? ['github', place.github] : ['gitlab', place.gitlab];
-  return [kind, repository, branch];
+/** Returns a place's alternatives. A login must meet all conditions of one. */
+function listConditions(place: ServicePlace): readonly { readonly [key: string]: string }[] {
+  if ('hosts' in place) return listPlaceGroups(place).map((hosts) => ({ hosts }));
+  if ('kubernetes' in place) return [{ kubernetes: place.kubernetes }];
+  return ['github' in place ? { system: 'github', ...place.github } : { system: 'gitlab', ...place.gitlab }];
+}
+
+/** Reports whether `place` equals `part`, apart from further host groups. */
+export function includesPlace(place: ServicePlace, part: ServicePlace): boolean {
+  if (!('hosts' in part)) return isDeepStrictEqual(place, part);
+  return listPlaceGroups(part).every((group) => listPlaceGroups(place).includes(group));
 }

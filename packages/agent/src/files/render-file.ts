@@ -5,7 +5,7 @@ import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
 import { buildVariables } from '../run/environment.ts';
-import { listPaths } from '../run/mappings.ts';
+import { listPaths } from '@lockstep/service/delivery/variables';
 import { renderTemplate } from '../templates/render-template.ts';
 import { fieldListLengthMax } from '../workload/limits.ts';
 import type { FileFormat, Mapping } from '@lockstep/service/delivery/file-spec';

@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { variablePrefixLengthMax } from './limits.ts';
-import { variableNamePattern } from '@lockstep/service/delivery/shell-syntax';
+import { toVariableName } from '@lockstep/service/delivery/variables';
 
 /** A field cannot become a variable, or a text is not in `.env` format. The message contains no value. */
 export class FormatError extends Error {}
@@ -15,8 +15,7 @@ export interface Variable {
 /**
  * Converts the fields of a secret to variables. A field that is `null` is left out.
  *
- * @param prefix - With `DB`, the field `api-key` becomes `DB_API_KEY`, and with the empty string, `API_KEY`. Without a
- * prefix, the case is kept: `api_key`.
+ * @param prefix - See {@link toVariableName}.
  * @throws {FormatError} If the prefix is too long, two fields get the same name, or a value contains a NUL character.
  */
 export function toVariables(fields: JsonObject, prefix?: string): readonly Variable[] {
@@ -45,10 +44,4 @@ export function toVariableValue(field: string, json: Json): string {
   throw new FormatError(
     `the field ${JSON.stringify(field)} contains a NUL character, which a variable cannot hold; store it in base64`,
   );
-}
-
-function toVariableName(field: string, prefix: string | undefined): string {
-  const portable = field.replace(/\W/gu, '_');
-  const name = prefix === undefined ? portable : `${prefix.replace(/(?<=[^_])$/, '_')}${portable.toUpperCase()}`;
-  return variableNamePattern.test(name) ? name : `_${name}`;
 }

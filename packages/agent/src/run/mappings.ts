@@ -32,26 +32,6 @@ export function parseMappings(
   return mappings;
 }
 
-/**
- * Parses one entry of a service's `env`. Like a file, a service cannot set a reserved variable.
- *
- * @param target - `PATH` or `PATH#FIELD`.
- * @throws {MappingError}
- */
-export function parseServiceMapping(name: string, target: string): Mapping & { readonly name: string } {
-  if (!variableNamePattern.test(name))
-    throw new MappingError('env: a name has only letters, digits and underscores, and no leading digit');
-  const mapping = parseMapping(`${name}=${target}`, `env.${name}`);
-  if (mapping.kind === 'field' && isReservedVariable(name))
-    throw new MappingError(`env.${name}: a service cannot set this variable, because it changes how programs run`);
-  return { ...mapping, name, isFromService: true };
-}
-
-/** Returns each path once, in the order of the mappings. */
-export const listPaths = (mappings: readonly Mapping[]): readonly string[] => [
-  ...new Set(mappings.map(({ path }) => path)),
-];
-
 function parseFile(file: string, text: string): readonly Mapping[] {
   let count = 0;
   return text.split('\n').flatMap((line, index) => {

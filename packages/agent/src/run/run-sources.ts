@@ -1,7 +1,7 @@
 import { RequestError } from '@lockstep/client/request-error';
 import { openSource, type Source, type SourceClient, type SourceOptions } from '../sources/source.ts';
 import { buildVariables } from './environment.ts';
-import { listPaths } from './mappings.ts';
+import { listPaths } from '@lockstep/service/delivery/variables';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 
 /**
@@ -42,7 +42,7 @@ export class RunSources {
         this.#sources.set(path, await openSource(client, this.#getOptions(path)));
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;
-        const origin = mappings.find((mapping) => mapping.path === path)?.origin;
+        const origin = mappings.find((mapping) => listPaths([mapping]).includes(path))?.origin;
         throw new RequestError({ ...error.outcome, message: `${origin}: ${error.message}` });
       }
     };

@@ -17,6 +17,8 @@ export interface ServiceMappingsOptions {
 export function createServiceMappingsReader(service: string, options: ServiceMappingsOptions): ReadMappings {
   const { overrides, hasAgent, log } = options;
   let hasNotedFiles = hasAgent;
+  const isOverridden = ({ name }: Mapping): boolean =>
+    name !== undefined && overrides.some((other) => other.name === name);
   return async (client, signal) => {
     const definition = await readDefinition(client, service, signal).catch((error: unknown) =>
       rethrowWithMessagePrefix(`read the service "${service}"`, error),
@@ -26,7 +28,7 @@ export function createServiceMappingsReader(service: string, options: ServiceMap
       if (fileCount > 0 && !hasNotedFiles)
         log(`the service "${service}" has files, which run does not deliver; use the agent or a pod's volume for them`);
       hasNotedFiles ||= fileCount > 0;
-      const all = [...mappings.filter(({ name }) => !overrides.some((other) => other.name === name)), ...overrides];
+      const all = [...mappings.filter((mapping) => !isOverridden(mapping)), ...overrides];
       if (all.length === 0) throw new MappingError('its definition has no env');
       return all;
     } catch (cause) {

@@ -1,4 +1,2 @@
 /** Maximum size of a definition's `delivery`, as JSON. Parsing it blocks the renewals of other workloads. */
 export const deliveryBytesMax: number = 256 * 1024;
-/** Maximum entries of a service's `env`. Each can add a file and a source. */
-export const variablesPerServiceMax = 100;

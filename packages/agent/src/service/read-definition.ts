@@ -4,11 +4,12 @@ import type { JsonObject } from '@lockstep/client/client';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
-import { type FileSpec, isValidFileName, type Mapping } from '@lockstep/service/delivery/file-spec';
-import { listPaths, parseServiceMapping } from '../run/mappings.ts';
+import { type FileSpec, type Mapping } from '@lockstep/service/delivery/file-spec';
+import { parseServiceVariables } from '@lockstep/service/delivery/parse-variables';
+import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { requireApplied } from '../workload/send-request.ts';
-import { deliveryBytesMax, variablesPerServiceMax } from './limits.ts';
+import { deliveryBytesMax } from './limits.ts';
 
 /** The parts of `Service` in contract/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
 export interface Definition {
@@ -41,7 +42,7 @@ export async function readDefinition(client: Requester, service: string, signal:
 /**
  * Returns the content of a service's directory.
  *
- * @throws {ConfigError | MappingError} Naming the invalid key.
+ * @throws {ConfigError} Naming the invalid key.
  */
 export function parseDelivery(definition: Definition): Delivery {
   const delivery = openDelivery(definition);
@@ -49,7 +50,7 @@ export function parseDelivery(definition: Definition): Delivery {
   const declared = parseFiles(delivery.get('files'), { hasSpiffe: spiffe !== undefined, hasTokenFile: true });
   requireFewCertificates(declared);
   const files = [
-    ...listVariableFiles(parseEnv(delivery)),
+    ...listVariableFiles(parseServiceVariables(delivery)),
     ...(spiffe ? [buildPeersFile(spiffe.get('peers'))] : []),
     ...declared,
   ];
@@ -62,14 +63,14 @@ export function parseDelivery(definition: Definition): Delivery {
 /**
  * Returns what `lockstep run` delivers, and the number of files, which it does not deliver.
  *
- * @throws {ConfigError | MappingError} Naming the invalid key.
+ * @throws {ConfigError} Naming the invalid key.
  */
 export function parseVariables(definition: Definition): {
   readonly mappings: readonly Mapping[];
   readonly fileCount: number;
 } {
   const delivery = openDelivery(definition);
-  return { mappings: parseEnv(delivery), fileCount: delivery.get('files').asEntries().length };
+  return { mappings: parseServiceVariables(delivery), fileCount: delivery.get('files').asEntries().length };
 }
 
 /** An unknown key is an error, because the service may depend on what a later version added. */
@@ -77,31 +78,31 @@ function openDelivery({ delivery }: Definition): Setting {
   if (typeof delivery !== 'object' || delivery === null) throw new ConfigError('delivery must be a mapping');
   if (Buffer.byteLength(JSON.stringify(delivery)) > deliveryBytesMax)
     throw new ConfigError(`delivery must have at most ${deliveryBytesMax} bytes`);
-  return parseJsonSettings(delivery).allowKeys(['env', 'files', 'spiffe']);
-}
-
-function parseEnv(delivery: Setting): readonly ReturnType<typeof parseServiceMapping>[] {
-  const entries = delivery.get('env').asEntries();
-  if (entries.length > variablesPerServiceMax)
-    delivery.get('env').fail(`must have at most ${variablesPerServiceMax} entries`);
-  return entries.map(([name, target]) => parseServiceMapping(name, target.asText()));
+  return parseJsonSettings(delivery).allowKeys(['env_from', 'env', 'require', 'files', 'spiffe']);
 }
 
 /** Returns `env` with all variables, and a file such as `db.env` for each prefix. */
-function listVariableFiles(mappings: ReturnType<typeof parseEnv>): readonly FileSpec[] {
+function listVariableFiles(mappings: readonly Mapping[]): readonly FileSpec[] {
   const buildFile = (name: string, own: readonly Mapping[]): FileSpec => {
-    if (!isValidFileName(name)) throw new ConfigError(`${own[0]?.origin} is too long for the name of a file`);
     return {
       name,
       sources: listPaths(own).map((path) => ({ kind: 'secret', path })),
       format: { kind: 'variables', mappings: own },
     };
   };
-  const prefixes = mappings.filter(({ kind }) => kind === 'secret');
-  return [
-    ...prefixes.map((prefix) => buildFile(`${prefix.name.toLowerCase()}.env`, [prefix])),
-    buildFile('env', mappings),
-  ];
+  const required = Map.groupBy(
+    mappings.filter((mapping) => mapping.kind === 'required'),
+    ({ name }) => {
+      const [first, second] = listSuppliers(mappings, name);
+      return second === undefined ? first : undefined;
+    },
+  );
+  const prefixFiles = mappings.flatMap((one) =>
+    one.kind === 'secret' && one.name !== undefined
+      ? buildFile(`${one.name.toLowerCase()}.env`, [one, ...(required.get(one) ?? [])])
+      : [],
+  );
+  return [...prefixFiles, buildFile('env', mappings)];
 }
 
 /** The file exists also without peers, so that a program that enforces it refuses everyone. */

@@ -44,8 +44,11 @@ import { locateError, TemplateError } from '@lockstep/service/delivery/template-
  * @param sources - The fields of each source, in the order of `sourceNames`.
  * @throws {TemplateError} If a value is missing or malformed, or the template exceeds a limit.
  */
-export function renderTemplate({ text, sourceNames }: TemplateFormat, sources: readonly JsonObject[]): Buffer {
-  const budget = new Budget();
+export function renderTemplate(
+  { text, sourceNames }: TemplateFormat,
+  sources: readonly JsonObject[],
+  budget: Budget = new Budget(),
+): Buffer {
   const engine = createEngine(budget);
   const nodes = parseTemplate(text, sourceNames, engine);
   const variables = sourceNames && Object.fromEntries(sourceNames.map((name, index) => [name, sources[index]]));
@@ -58,8 +61,8 @@ export function renderTemplate({ text, sourceNames }: TemplateFormat, sources: r
   }
 }
 
-/** The steps that one rendering has taken. */
-class Budget {
+/** The steps that the templates of one file have taken. */
+export class Budget {
   #steps = 0;
 
   spend(steps: number): void {

@@ -2,6 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
 import { namePattern } from '@lockstep/service/names';
 import { serviceFileKeys } from '@lockstep/service/parse-definition';
+import { variableKeys } from '@lockstep/service/delivery/parse-variables';
 import type { ApiClient } from '../api.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -24,9 +25,12 @@ const reference = {
 const mapOfObjects = { type: 'object', additionalProperties: { type: 'object' } };
 
 const serviceName = { ...text, pattern: namePattern.source };
-const repository = { ...buildClosedSchema(['repository', 'branch'], text), required: ['repository', 'branch'] };
+const repository = {
+  ...buildClosedSchema(['repository', 'branch', 'tag', 'environment'], text),
+  required: ['repository'],
+};
 const places = {
-  hosts: { ...serviceName, description: 'A host group' },
+  hosts: { anyOf: [serviceName, { type: 'array', items: serviceName }], description: 'One or more host groups' },
   kubernetes: { ...text, description: 'A service account, as NAMESPACE/NAME' },
   github: repository,
   gitlab: repository,
@@ -43,7 +47,15 @@ const service = {
       oneOf: Object.keys(places).map((place) => ({ required: [place] })),
       properties: { ...places, mount: { ...text, description: 'The path of the auth method' } },
     },
-    env: { ...names, description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' },
+    env_from: { ...texts, description: 'Secrets whose fields become variables of the same names' },
+    env: {
+      type: 'object',
+      additionalProperties: { anyOf: [text, buildClosedSchema(variableKeys, {})] },
+      description: 'Maps a prefix to PATH, or a variable to PATH#FIELD, a value or a template',
+    },
+    require: { ...texts, description: 'The variables that must be set and not empty' },
+    allow: { type: 'object', additionalProperties: { type: 'array', items: { enum: ['read', 'update'] } } },
+    rollout: buildClosedSchema(['max_parallel'], {}),
     files: { type: 'object', additionalProperties: buildClosedSchema(serviceFileKeys, {}) },
     peers: { type: 'array', items: serviceName, description: 'The services that may call this one' },
   },

@@ -158,21 +158,27 @@ function listMissingFields(path: string, wanted: readonly string[], found: reado
   }));
 }
 
-function listSources({ env = {}, files = {} }: Pick<Service, 'env' | 'files'>): readonly Source[] {
+function listSources({
+  env_from: whole = [],
+  env = {},
+  files = {},
+}: Pick<Service, 'env_from' | 'env' | 'files'>): readonly Source[] {
   return [
-    ...Object.entries(env).map(([name, target]) => {
+    ...whole.map((path, index) => ({ entry: `env_from ${index}`, path, field: undefined })),
+    ...Object.entries(env).flatMap(([name, target]) => {
+      if (typeof target !== 'string') return listFileSources(`env ${name}`, target);
       const [, path = '', field] = /^([^#]*)(?:#(.*))?$/s.exec(target) ?? [];
       return { entry: `env ${name}`, path, field };
     }),
-    ...Object.entries(files).flatMap(([name, file]) => listFileSources(name, file)),
+    ...Object.entries(files).flatMap(([name, file]) => listFileSources(`file ${name}`, file)),
   ];
 }
 
-function listFileSources(file: string, { from, sources, field }: ServiceFile): readonly Source[] {
+function listFileSources(entry: string, { from, sources, field }: ServiceFile): readonly Source[] {
   return Object.entries(isJsonObject(sources) ? sources : { from }).flatMap(([name, source]) => {
     const path = isJsonObject(source) ? source['from'] : source;
     if (typeof path !== 'string') return [];
-    return { entry: `file ${file} ${name}`, path, field: typeof field === 'string' ? field : undefined };
+    return { entry: `${entry} ${name}`, path, field: typeof field === 'string' ? field : undefined };
   });
 }
 

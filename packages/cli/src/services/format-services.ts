@@ -8,6 +8,7 @@ import type {
 } from '@lockstep/contract/service-reports';
 import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { formatAge } from '@lockstep/service/format-age';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 import { formatPrintable, formatTable } from '../output.ts';
 import type { ListedService } from './requests.ts';
@@ -22,12 +23,15 @@ export function formatServiceList(services: readonly ListedService[]): string {
 }
 
 export function formatService(service: Service): string {
-  const { env = {}, files = {}, peers = [], delivery } = service;
+  const { env = {}, files = {}, allow = {}, peers = [], delivery } = service;
   const rows = {
     name: service.name,
     owner: service.owner,
     runs_on: formatPlace(service.runs_on),
     auth_mount: 'hosts' in service.runs_on ? '' : (service.runs_on.mount ?? ''),
+    env_from: service.env_from?.join(', ') ?? '',
+    require: service.require?.join(', ') ?? '',
+    max_parallel: service.rollout?.max_parallel ?? '',
     peers: peers.join(', '),
     spiffe_id: delivery.spiffe?.id ?? '',
     version: service.version,
@@ -35,20 +39,27 @@ export function formatService(service: Service): string {
   };
   return [
     formatTable(Object.entries(rows).flatMap(([key, value]) => (value === '' ? [] : [[key, formatPrintable(value)]]))),
-    formatSection('Variables', toPage(Object.entries(env)), { Name: ([name]) => name, From: ([, from]) => from }),
+    formatSection('Variables', toPage(Object.entries(env)), {
+      Name: ([name]) => name,
+      From: ([, from]) => (typeof from === 'string' ? from : JSON.stringify(from)),
+    }),
     formatSection('Files', toPage(Object.entries(files)), {
       Name: ([name]) => name,
       Settings: ([, file]) => JSON.stringify(file),
+    }),
+    formatSection('Allowed requests', toPage(Object.entries(allow)), {
+      Path: ([path]) => path,
+      Capabilities: ([, capabilities]) => capabilities.join(', '),
     }),
     formatSection('Derived objects', toPage(service.derived), { Path: (path) => path }),
   ].join('');
 }
 
 function formatPlace(place: ServicePlace): string {
-  if ('hosts' in place) return `hosts ${place.hosts}`;
+  if ('hosts' in place) return `hosts ${listPlaceGroups(place).join(', ')}`;
   if ('kubernetes' in place) return `kubernetes ${place.kubernetes}`;
-  const [kind, { repository, branch }] = 'github' in place ? ['github', place.github] : ['gitlab', place.gitlab];
-  return `${kind} ${repository}, branch ${branch}`;
+  const [kind, { repository, ...conditions }] = 'github' in place ? ['github', place.github] : ['gitlab', place.gitlab];
+  return [[kind, repository], ...Object.entries(conditions)].map((pair) => pair.join(' ')).join(', ');
 }
 
 /** Formats each step, and ends with the first failure. */

@@ -10,6 +10,7 @@ import type {
   ServiceStatus,
   ServiceSummary,
 } from '@lockstep/contract/service-reports';
+import { formatRepository, listPlaceGroups } from '@lockstep/contract/service-place';
 import { asStringArray } from './fields.ts';
 import { ApiError, type Requester } from './request.ts';
 
@@ -70,8 +71,9 @@ export async function listHosts(request: Requester, signal: AbortSignal): Promis
 
 /** Describes where a service runs, such as `Kubernetes` and `shop/orders`. */
 export function describePlace(place: ServicePlace): { readonly kind: string; readonly name: string } {
-  if ('hosts' in place) return { kind: 'Host group', name: place.hosts };
+  if ('hosts' in place)
+    return { kind: Array.isArray(place.hosts) ? 'Host groups' : 'Host group', name: listPlaceGroups(place).join(', ') };
   if ('kubernetes' in place) return { kind: 'Kubernetes', name: place.kubernetes };
-  const { repository, branch } = 'github' in place ? place.github : place.gitlab;
-  return { kind: 'github' in place ? 'GitHub' : 'GitLab', name: `${repository}@${branch}` };
+  const name = formatRepository('github' in place ? place.github : place.gitlab);
+  return { kind: 'github' in place ? 'GitHub' : 'GitLab', name };
 }

@@ -76,13 +76,21 @@ export function countFolders(sources: readonly FileSource[]): number {
   return new Set(sources.flatMap((one) => (one.kind === 'secret' && one.path.endsWith('/') ? one.path : []))).size;
 }
 
-/** Says which variables a secret supplies. */
+/** Says where variables come from. Only a service has templates, values and requirements. */
 export type Mapping = {
   /** The option or the line that declares the mapping, for messages. */
   readonly origin: string;
-  readonly path: string;
-  readonly isFromService?: true;
-} & (
-  | { readonly kind: 'secret' /** The prefix, if any. */; readonly name: string | undefined }
-  | { readonly kind: 'field'; readonly name: string; readonly field: string }
+} & /** `name` is the prefix, if any. */
+(
+  | { readonly kind: 'secret'; readonly name: string | undefined; readonly path: string; readonly isFromService?: true }
+  | { readonly kind: 'field'; readonly name: string; readonly path: string; readonly field: string }
+  | {
+      readonly kind: 'template';
+      readonly name: string;
+      readonly paths: readonly string[];
+      readonly format: TemplateFormat;
+    }
+  | { readonly kind: 'value'; readonly name: string; readonly value: string }
+  /** Another mapping must give the variable a value that is not empty. */
+  | { readonly kind: 'required'; readonly name: string }
 );

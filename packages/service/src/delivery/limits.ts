@@ -6,6 +6,8 @@ export const sourcesPerWorkloadMax = 100;
 export const foldersPerWorkloadMax = 8;
 /** Maximum PKI certificates of a volume or a service. Each has a key to generate, and a trust bundle in the state. */
 export const untrustedCertificatesMax = 16;
+/** Maximum entries of a service's `require`. Each is compared with every mapping. */
+export const requiredVariablesMax = 256;
 
 /** Maximum size of a template's file. Each delivery parses the template again. */
 export const templateBytesMax: number = 128 * 1024;

@@ -94,7 +94,7 @@ function checkSourceCounts(files: Setting, sources: readonly FileSource[]): void
 }
 
 /** Returns the entries of `sources`, or undefined if the file has only `from`. */
-function listNamedSources(file: Setting): ReturnType<Setting['asEntries']> | undefined {
+export function listNamedSources(file: Setting): ReturnType<Setting['asEntries']> | undefined {
   const entries = file.get('sources').optional?.asEntries();
   if (entries === undefined) return undefined;
   if (entries.length === 0) file.get('sources').fail('must name at least one source');

@@ -1,3 +1,4 @@
+import { definitionKeys } from '@lockstep/service/parse-definition';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Manages services. A write also resets the service's derived objects. */
@@ -5,7 +6,7 @@ export const serviceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const current = await readIfExists(api, path);
     if (current === undefined) return undefined;
-    const keys = ['owner', 'runs_on', 'env', 'files', 'peers'].filter((key) => key in current);
+    const keys = definitionKeys.filter((key) => key in current);
     return Object.fromEntries(keys.map((key) => [key, current[key]]));
   },
   write: async (api, { path, data }) => void (await api.call('write', path, data)),

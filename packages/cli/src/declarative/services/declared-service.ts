@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getServicePath } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
-import { isMap, isNode } from 'yaml';
+import { isMap, isNode, isSeq } from 'yaml';
 import { createLocalError } from '../../failure.ts';
 import type { DeclaredResource } from '../declared-resource.ts';
 import type { ParsedYamlFile } from '../strict-yaml.ts';
@@ -33,6 +33,7 @@ export function parseDeclaredService(
 }
 
 function listKeyPlaces(file: ParsedYamlFile, node: unknown, prefix: string): readonly (readonly [string, string])[] {
+  if (isSeq(node)) return node.items.map((item, index) => [`${prefix}${index}`, file.placeOf(item)]);
   return (isMap(node) ? node.items : []).flatMap(({ key, value }) => [
     [`${prefix}${String(key)}`, file.placeOf(key)] as const,
     ...listKeyPlaces(file, value, `${prefix}${String(key)}.`),

@@ -8,6 +8,7 @@ import {
   spiffeMount,
 } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ApiClient } from '../../api.ts';
 import { type CliError, createLocalError } from '../../failure.ts';
 import { createDerivationFinder } from '../../services/derivation.ts';
@@ -61,7 +62,7 @@ export function listDerivedPaths(service: ParsedService): readonly string[] {
     `sys/policies/acl/${getServicePolicyName(service.name)}`,
     `${getLoginMount(place)}role/${role}`,
     ...listNamedPkiRoles(service).map(({ mount }) => `${mount}roles/${role}`),
-    ...('hosts' in place ? listHostGroupPaths(place.hosts) : [`${spiffeMount}role/${role}`]),
+    ...('hosts' in place ? listPlaceGroups(place).flatMap(listHostGroupPaths) : [`${spiffeMount}role/${role}`]),
   ];
 }
 

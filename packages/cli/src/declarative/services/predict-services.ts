@@ -11,6 +11,7 @@ import { spiffeMount } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
@@ -76,7 +77,7 @@ function expandIfAllowed(
         ownerAcl === undefined || findNeedObstacle(ownerAcl, { path }, capability) === undefined,
     );
     if (ownerAcl !== undefined) requireNeeds(service, needs, ownerAcl);
-    if ('hosts' in place) expandHostGroup(place.hosts, [], environment);
+    for (const group of listPlaceGroups(place)) expandHostGroup(group, [], environment);
     return { kind: 'accepted', derived: objects.map(({ path, data }) => ({ path, data })) };
   } catch (error) {
     if (error instanceof ServiceError) return { kind: 'refused', key: error.field, message: error.message };

@@ -9,6 +9,7 @@ import {
 import { getLoginMount } from '@lockstep/service/places';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { summarizeFailure } from '../../access/impact.ts';
 import type { ApiClient } from '../../api.ts';
 import type { CommandSession } from '../../command.ts';
@@ -165,8 +166,11 @@ async function findExceededLimits(api: ApiClient | undefined, steps: readonly Se
 function listLimits(place: ServicePlace): readonly { readonly scope: string; readonly max: number }[] {
   const all = { scope: 'in a namespace', max: servicesPerNamespaceMax };
   if (!('hosts' in place)) return [all];
-  const group = { scope: `in the host group "${place.hosts}"`, max: servicesPerHostGroupMax };
-  return [group, { scope: 'on the hosts of a namespace', max: hostServicesPerNamespaceMax }, all];
+  const groups = listPlaceGroups(place).map((group) => ({
+    scope: `in the host group "${group}"`,
+    max: servicesPerHostGroupMax,
+  }));
+  return [...groups, { scope: 'on the hosts of a namespace', max: hostServicesPerNamespaceMax }, all];
 }
 
 /** A refused service that is only outdated stays as it is, so that it does not stop the other changes. */

@@ -1,4 +1,5 @@
 import type { Json } from '@lockstep/client/client';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { listHostGroupPaths } from './derived-paths.ts';
@@ -15,7 +16,7 @@ export function formatDerivedObjects({ derived = [], declared }: PlanStep): stri
         : Object.entries(data).flatMap(([field, value]) => (isSet(value) ? `${field}: ${formatValue(value)}` : []));
     return [`derives ${path}`, ...body.map((line) => `  ${line}`)];
   });
-  const shared = 'hosts' in place ? [`shares ${listHostGroupPaths(place.hosts).join(', ')}`] : [];
+  const shared = listPlaceGroups(place).map((group) => `shares ${listHostGroupPaths(group).join(', ')}`);
   return [...lines, ...shared].map((line) => `    ${line}\n`).join('');
 }
 

@@ -1,5 +1,6 @@
 import type { Service } from '@lockstep/contract/service-reports';
 import type { JSX } from 'preact';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { formatCommand } from '../../api/command-line.ts';
 import { useSession } from '../../api/session.ts';
 import { CopyButton } from '../../components/masked-value.tsx';
@@ -34,7 +35,7 @@ export function listDeliveryLines(
   const yamlName = /^\d|^(y|n|yes|no|on|off|true|false|null)$/.test(name) ? `'${name}'` : name;
   const command = { title: 'On a laptop, with your own token', name: 'the run command', text: formatRun() };
   if ('hosts' in place) {
-    const title = `In the agent's file, on the hosts of the group ${place.hosts}`;
+    const title = `In the agent's file, on the hosts of the group ${listPlaceGroups(place).join(' or ')}`;
     return [{ title, name: "the agent's line", text: `services: [${yamlName}]` }, command];
   }
   if ('kubernetes' in place) {

@@ -114,12 +114,14 @@ interface Mapping {
   readonly path: string;
   /** Empty for all fields. */
   readonly field: string;
-  readonly kind: 'Variable' | 'Variables' | 'File';
+  readonly kind: 'Variable' | 'Variables' | 'File' | 'Permission';
   readonly name: string;
 }
 
-function listMappings({ env = {}, files = {} }: Service): readonly Mapping[] {
-  const variables = Object.entries(env).map(([name, source]): Mapping => {
+function listMappings({ env_from: whole = [], env = {}, files = {}, allow = {} }: Service): readonly Mapping[] {
+  const variables = Object.entries(env).flatMap(([name, source]): Mapping | readonly Mapping[] => {
+    if (typeof source !== 'string')
+      return listSources(source).map((path) => ({ path, field: '', kind: 'Variable', name }));
     const [path = '', field = ''] = source.split('#');
     return field === ''
       ? { path, field, kind: 'Variables', name: `${name}_*` }
@@ -128,7 +130,14 @@ function listMappings({ env = {}, files = {} }: Service): readonly Mapping[] {
   const fileMappings = Object.entries(files).flatMap(([name, file]) =>
     listSources(file).map((path): Mapping => ({ path, field: asString(file['field']), kind: 'File', name })),
   );
-  return [...variables, ...fileMappings];
+  return [
+    ...whole.map((path): Mapping => ({ path, field: '', kind: 'Variables', name: '*' })),
+    ...variables,
+    ...fileMappings,
+    ...Object.entries(allow).map(
+      ([path, names]): Mapping => ({ path, field: '', kind: 'Permission', name: names.join(', ') }),
+    ),
+  ];
 }
 
 function listSources(file: ServiceFile): readonly string[] {
@@ -139,7 +148,7 @@ function listSources(file: ServiceFile): readonly string[] {
 function Secrets(props: { readonly service: Service; readonly check: ServiceCheck | undefined }): JSX.Element {
   const items = listMappings(props.service);
   const columns: Columns<Mapping> = {
-    Source: (mapping) => <SourceLink {...mapping} />,
+    Source: (mapping) => (mapping.kind === 'Permission' ? <code>{mapping.path}</code> : <SourceLink {...mapping} />),
     'Delivered as': ({ kind, name }) => (
       <>
         <small>{kind}</small> <code>{name}</code>

@@ -7,6 +7,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { getOwnerRecordPath, getServicePath, getServicePolicyName } from '@lockstep/service/names';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../apply/services/records.ts';
 import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
@@ -123,7 +124,7 @@ export class WrittenServices {
         return { name, group: '*' };
       if (!this.#isUnapproved(scope.id, service)) return [];
       const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
-      return 'hosts' in place ? { name, group: place.hosts } : { name };
+      return 'hosts' in place ? listPlaceGroups(place).map((group) => ({ name, group })) : { name };
     });
     return exposed.flat();
   }

@@ -5,26 +5,41 @@ import { appendLinks, handOverLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { authorLinksMax, placeLinksMax } from '@lockstep/service/limits';
 import { ServiceError } from '@lockstep/service/service-error';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
+import type { ServicePlace } from '@lockstep/contract/service-reports';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { isNameReserved, isSuspended, listAuthorLinks } from '../../request/service-links.ts';
 import { fail, type Finding, warn } from './diagnosis/step.ts';
+import type { StoredService } from './read-services.ts';
 
 export type Authorship = Pick<ServiceRecord, 'placeLinks' | 'authorLinks' | 'movedMs'>;
 
 /**
  * Returns the authorship after a write. Only a new place replaces the place's links, so applying a thief's definition again
- * does not confirm it.
+ * does not confirm it. While a host group remains, so do the links, and whoever adds a group adds hers.
  */
 export function recordAuthor(
   runtime: Pick<StateReader, 'state'>,
   call: Call,
-  before: ServiceRecord | undefined,
-  { name, definitionJson, hasMoved }: Pick<ServiceRecord, 'name' | 'definitionJson'> & { readonly hasMoved: boolean },
+  before: StoredService | undefined,
+  {
+    name,
+    definitionJson,
+    hasMoved,
+    place,
+  }: Pick<ServiceRecord, 'name' | 'definitionJson'> & { readonly hasMoved: boolean; readonly place: ServicePlace },
 ): Authorship {
   const { placeLinks = [], authorLinks = [], movedMs = 0 } = before ?? {};
   if (before?.definitionJson === definitionJson) return { placeLinks, authorLinks, movedMs };
   const authors = appendAuthor(call, authorLinks);
+  const [groups, oldGroups] = [listPlaceGroups(place), listPlaceGroups(before?.definition.runs_on)];
+  if (groups.some((group) => oldGroups.includes(group))) {
+    const links = groups.every((group) => oldGroups.includes(group)) ? placeLinks : appendAuthor(call, placeLinks);
+    const rule = `was chosen by too many principals to add a group; first run lockstep service confirm ${name}`;
+    if (links.length > placeLinksMax) throw new ServiceError(name, ['runs_on', 'hosts'], rule, 'failed-precondition');
+    return { placeLinks: links, authorLinks: authors, movedMs: hasMoved ? call.now : movedMs };
+  }
   if (before !== undefined && !hasMoved) return { placeLinks, authorLinks: authors, movedMs };
   const hadPlace = hasMoved || isNameReserved(runtime, call.namespace.id, name, getLogTimeMs(call));
   return { placeLinks: requirePlaceLinks(call, name), authorLinks: authors, movedMs: hadPlace ? call.now : 0 };
@@ -32,13 +47,15 @@ export function recordAuthor(
 
 /**
  * Returns the authorship in which the caller replaces the contained authors, or undefined if there are none.
+ * The caller also replaces those who chose the place, if their links leave her no room to add a host group.
  *
  * @throws {ServiceError} `denied` if the caller derives from one of them, as after a release.
  */
 export function replaceContainedAuthors(call: Call, service: ServiceRecord): Authorship | undefined {
   const { name, placeLinks, authorLinks, movedMs } = service;
   const contained = listAuthorLinks(service).filter((link) => call.cluster.isContained([link]));
-  if (contained.length === 0) return undefined;
+  const isFull = appendAuthor(call, placeLinks).length > placeLinksMax;
+  if (contained.length === 0 && !isFull) return undefined;
   if (handOverLinks(call).some(({ principal }) => contained.some((link) => link.principal === principal)))
     throw new ServiceError(
       name,
@@ -47,7 +64,7 @@ export function replaceContainedAuthors(call: Call, service: ServiceRecord): Aut
       'denied',
     );
   return {
-    placeLinks: call.cluster.isContained(placeLinks) ? requirePlaceLinks(call, name) : placeLinks,
+    placeLinks: isFull || call.cluster.isContained(placeLinks) ? requirePlaceLinks(call, name) : placeLinks,
     authorLinks: appendAuthor(
       call,
       authorLinks.filter((link) => !contained.includes(link)),

@@ -12,6 +12,7 @@ import { restrictObject } from '@lockstep/service/object-edits';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { getNamedRolePath, listCertificateNames, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
@@ -46,12 +47,14 @@ export async function findDrift(runtime: Runtime, call: Call, service: StoredSer
   );
   const environment = await loadEnvironment(requests, needs);
   const { owner, runs_on: place } = definition;
+  const groupDrift: Drift[] = [];
+  for (const group of listPlaceGroups(place)) groupDrift.push(...(await findGroupDrift(requests, group, environment)));
   return [
     ...listOwnerViolations(runtime, requests.scope, { name, owner, needs }).map(
       ({ message }): Drift => ({ kind: 'owner', subject: owner, message }),
     ),
     ...(await findServiceDrift(requests, service, parsed, withCopiedRoles(requests, service, needs, environment))),
-    ...('hosts' in place ? await findGroupDrift(requests, place.hosts, environment) : []),
+    ...groupDrift,
     ...needs.flatMap((need) =>
       need.kind === 'certificate' ? findRoleDrift(requests, service, need, environment) : [],
     ),

@@ -20,10 +20,17 @@ import { getScanState } from '../inventory/credentials.ts';
 import { listDerivedPaths } from './derived-objects.ts';
 import { readService, type StoredService } from './read-services.ts';
 import { findServiceAlias } from './service-entity.ts';
-import { appRoleMount, getOwnerRecordPath, getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import {
+  appRoleMount,
+  getOwnerRecordPath,
+  getServicePath,
+  getServiceRoleName,
+  getSpiffeRolePath,
+} from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { createMountFinder } from '../../request/mount-finder.ts';
 import { getPkiReportPath, reportCapabilities, spiffeReportPath } from '@lockstep/service/policy-rules';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { listOwnerRecords } from '../../request/owner-records.ts';
 import { isSuspended } from '../../request/service-links.ts';
 
@@ -42,8 +49,8 @@ export const serviceLoginEdges: EdgeSupplier = {
       if (service === undefined) continue;
       const alias = findServiceAlias(reader, scope, service);
       if (alias !== undefined) yield { kind: 'logs-in-as', from, to: { kind: 'entity', scope, name: alias.ownerId } };
-      const place = service.definition.runs_on;
-      if ('hosts' in place) yield { kind: 'runs', from: { kind: 'host-group', scope, name: place.hosts }, to: from };
+      for (const name of listPlaceGroups(service.definition.runs_on))
+        yield { kind: 'runs', from: { kind: 'host-group', scope, name }, to: from };
     }
   },
 };
@@ -105,11 +112,12 @@ function* iterateLoginEdges(from: AccessNode, { name, definition, delivery }: St
   const place = definition.runs_on;
   yield buildDependency(from, `${getLoginMount(place)}login`);
   yield { ...buildDependency(from, getServicePath(name)), capability: 'read' };
-  const minter: AccessNode = 'hosts' in place ? { ...from, kind: 'host-group', name: place.hosts } : from;
-  if (minter !== from) yield { kind: 'depends-on', from, to: minter };
-  if (delivery.spiffe === null) return;
-  for (const action of ['mintjwt', 'mintx509'])
-    yield { ...buildDependency(minter, `${delivery.spiffe.role}/${action}`), capability: 'update' };
+  for (const group of 'hosts' in place ? listPlaceGroups(place) : [undefined]) {
+    const minter: AccessNode = group === undefined ? from : { ...from, kind: 'host-group', name: group };
+    if (minter !== from) yield { kind: 'depends-on', from, to: minter };
+    for (const action of delivery.spiffe === null ? [] : ['mintjwt', 'mintx509'])
+      yield { ...buildDependency(minter, `${getSpiffeRolePath(name, group)}/${action}`), capability: 'update' };
+  }
 }
 
 function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredService): Generator<AccessEdge> {

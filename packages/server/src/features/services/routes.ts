@@ -32,7 +32,11 @@ const writeFields = {
     runs_on: objectField({
       description: 'Where the service runs: hosts, kubernetes, github or gitlab, and optionally mount',
     }),
-    env: objectField({ description: 'Maps a prefix to PATH, or a variable to PATH#FIELD' }),
+    env_from: listField({ description: 'Secrets whose fields become variables of the same names' }),
+    env: objectField({ description: 'Maps a prefix to PATH, or a variable to PATH#FIELD, a value or a template' }),
+    require: listField({ description: 'Variables that must be set and not empty' }),
+    allow: objectField({ description: 'Maps an API path that the program uses itself to read, update or both' }),
+    rollout: objectField({ description: 'Has max_parallel, the number or percentage of hosts that reload together' }),
     files: objectField({ description: "Maps a file's name to its source and format" }),
     peers: listField({ description: 'Services that may call this one', max: peersMax }),
     dry_run: booleanField({ description: 'Change nothing, and return the derived objects', default: false }),

@@ -1,5 +1,4 @@
 // Creates, replaces and deletes a service together with its derived objects.
-import { isDeepStrictEqual } from 'node:util';
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
@@ -10,10 +9,11 @@ import type { ServiceDryRun } from '@lockstep/contract/service-reports';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { expandService, type ServiceExpansion } from '@lockstep/service/expand-service';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
-import { getLoginMount } from '@lockstep/service/places';
+import { getLoginMount, includesPlace } from '@lockstep/service/places';
 import { listNeeds } from '@lockstep/service/needs';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../apply/services/records.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -68,9 +68,12 @@ export async function writeService(
       reply: buildReply(requests, { derived: objects, changed: requests.changedPaths } satisfies ServiceDryRun),
     };
   }
-  const hasMoved = before !== undefined && !isDeepStrictEqual(before.definition.runs_on, definition.runs_on);
+  const hasMoved = before !== undefined && !includesPlace(definition.runs_on, before.definition.runs_on);
   const content = { ...buildRecord(requests, service, expansion, before), derived };
-  const record = { ...content, ...recordAuthor(runtime, call, before, { ...content, hasMoved }) };
+  const record = {
+    ...content,
+    ...recordAuthor(runtime, call, before, { ...content, hasMoved, place: definition.runs_on }),
+  };
   const finding = checkAuthors(runtime, call, record);
   if (finding !== undefined) requests.warnings.push(`${finding.message}; ${finding.next_step}`);
   const reply = buildReply(requests, formatService(runtime, requests.scope, toStoredService(record)));
@@ -132,7 +135,7 @@ export async function deleteService(runtime: Runtime, call: Call, name: string):
   requireMembership(runtime, call, name, owner);
   await deleteUneditedEntities(requests, service);
   await deleteObjects(requests, service.derived);
-  if ('hosts' in place) await removeHostedService(requests, place.hosts, name);
+  for (const group of listPlaceGroups(place)) await removeHostedService(requests, group, name);
   return {
     facts: [{ type: 'serviceDeleted', name }],
     parentFacts: [...(await requests.finish()), buildRevocation(runtime, call, service)],
@@ -187,7 +190,7 @@ async function checkTransfer(
   const { owner, runs_on: place } = service.definition;
   const isSame =
     before?.definition.owner === owner &&
-    isDeepStrictEqual(before.definition.runs_on, place) &&
+    includesPlace(before.definition.runs_on, place) &&
     before.loginMount === findMountByPath(runtime.state(scope.mounts.system), getLoginMount(place))?.view.id;
   if (!isSame && call.caller?.hasSudo !== true) await requireUneditedEntities(runtime, scope, service);
   return !isSame;
@@ -199,15 +202,14 @@ async function updateHostGroups(
   { watched, pkiMounts }: ServiceExpansion,
   before: StoredService | undefined,
 ): Promise<void> {
-  const group = 'hosts' in place ? place.hosts : undefined;
-  const oldPlace = before?.definition.runs_on;
-  if (oldPlace !== undefined && 'hosts' in oldPlace && oldPlace.hosts !== group)
-    await removeHostedService(requests, oldPlace.hosts, name);
-  if (group === undefined) return;
-  await addHostedService(requests, group, { name, watched, pkiMounts }).catch((error: unknown) => {
-    if (!(error instanceof LockstepError) || error.code !== 'failed-precondition') throw error;
-    throw new ServiceError(name, ['runs_on', 'hosts'], `is refused, because ${error.message}`, error.code);
-  });
+  const groups = listPlaceGroups(place);
+  for (const group of listPlaceGroups(before?.definition.runs_on))
+    if (!groups.includes(group)) await removeHostedService(requests, group, name);
+  for (const group of groups)
+    await addHostedService(requests, group, { name, watched, pkiMounts }).catch((error: unknown) => {
+      if (!(error instanceof LockstepError) || error.code !== 'failed-precondition') throw error;
+      throw new ServiceError(name, ['runs_on', 'hosts'], `is refused, because ${error.message}`, error.code);
+    });
 }
 
 function buildRecord(

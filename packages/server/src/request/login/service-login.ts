@@ -10,9 +10,10 @@ import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { createLink, derivePrincipal, parsePrincipal, prependLinks } from '@lockstep/contract/provenance';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
 import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../apply/services/records.ts';
 import { readIdentity } from '../authenticate.ts';
@@ -63,7 +64,7 @@ export function confineServiceLogin(
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
   // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
   const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
-  if ((hasMoved || isFromPredecessor(call, presented, service)) && !isFromHostGroup(runtime, call, grant, place.hosts))
+  if ((hasMoved || isFromPredecessor(call, presented, service)) && !isFromHostGroup(runtime, call, grant, place))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
 }
@@ -160,9 +161,11 @@ function hasOwnEnforcement(runtime: Reader, call: Call, entityId: string): boole
   return count(readIdentity(runtime, scope, entityId)) > count(undefined);
 }
 
-function isFromHostGroup(runtime: Reader, call: Call, { provenance = [] }: LoginGrant, group: string): boolean {
+function isFromHostGroup(runtime: Reader, call: Call, { provenance = [] }: LoginGrant, place: ServicePlace): boolean {
   const state = ignoreConflicts(runtime.state(getCallScope(call).mounts.identity), 'a host never changes its group');
   const minter = readEntity(state, toLinkedEntities(provenance).at(-1)?.entityId ?? '');
-  const prefix = formatMetadataAlias(getHostGroupRoleName(group), '');
-  return minter?.aliasIds.some((id) => readAlias(state, id)?.name.startsWith(prefix)) === true;
+  const prefixes = listPlaceGroups(place).map((group) => formatMetadataAlias(getHostGroupRoleName(group), ''));
+  return (
+    minter?.aliasIds.some((id) => prefixes.some((prefix) => readAlias(state, id)?.name.startsWith(prefix))) === true
+  );
 }

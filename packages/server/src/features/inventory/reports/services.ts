@@ -1,6 +1,5 @@
 // What the reports need to know about services, and about the policies and roles that derive from them.
 import assert from 'node:assert/strict';
-import { isDeepStrictEqual } from 'node:util';
 import { encodeStoredPolicy } from '@lockstep/policy/stored-policy';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import type { ServiceEnvironment } from '@lockstep/service/environment';
@@ -16,11 +15,12 @@ import type { Plan } from './plan.ts';
 import type { Change } from './simulate-change.ts';
 import { resolveNeeds } from '@lockstep/service/needs';
 import { ServiceError } from '@lockstep/service/service-error';
+import { includesPlace } from '@lockstep/service/places';
 import { getNodeKey } from '../../../request/access-edges.ts';
 import { createMountFinder } from '../../../request/mount-finder.ts';
 
 /**
- * Applies the write or deletion of a service to its policy in the overlay. A change of `runs_on` counts as a deletion, because
+ * Applies the write or deletion of a service to its policy in the overlay. Leaving a place counts as a deletion, because
  * the recorded callers run in the old place.
  */
 export function simulateServiceChange(
@@ -35,14 +35,16 @@ export function simulateServiceChange(
   const node = getNodeKey({ kind: 'service', scope, name });
   const before = parseDefinition(name, JSON.parse(record.definitionJson));
   const key = policyStorageKey(getServicePolicyName(name));
-  if (service === undefined || !isDeepStrictEqual(service.definition.runs_on, before.definition.runs_on)) {
+  if (service === undefined || !includesPlace(service.definition.runs_on, before.definition.runs_on)) {
     dropped.set(node, ['']);
     return overlay.write(scope.mounts.policy, index).delete(key);
   }
   dropped.set(node, listDroppedNeeds(context, scope, before, service));
   // A mount that the changes create has no recorded uses.
-  const sources = service.sources.filter(({ path }) => !listFolders(path).some((one) => created.has(scope.path + one)));
-  const text = derivePolicy(context, scope, { ...service, sources });
+  const exists = (path: string): boolean => !listFolders(path).some((one) => created.has(scope.path + one));
+  const sources = service.sources.filter(({ path }) => exists(path));
+  const allow = Object.fromEntries(Object.entries(service.definition.allow ?? {}).filter(([path]) => exists(path)));
+  const text = derivePolicy(context, scope, { ...service, sources, definition: { ...service.definition, allow } });
   overlay.write(scope.mounts.policy, index).put(key, encodeStoredPolicy({ text, allowsSlashes: false }));
 }
 
@@ -52,7 +54,7 @@ function listDroppedNeeds(
   before: ParsedService,
   after: ParsedService,
 ): readonly string[] {
-  const kept = new Set(after.sources.map(({ path }) => path));
+  const kept = new Set([...after.sources.map(({ path }) => path), ...Object.keys(after.definition.allow ?? {})]);
   return resolveNeeds(before, createMountFinder(runtime, scope)).flatMap((need) => {
     if (need instanceof ServiceError || kept.has(need.path)) return [];
     return need.kind === 'certificate' ? need.mount : need.apiPath;

@@ -11,7 +11,13 @@ import { findConfig } from '@lockstep/engine-spiffe/records';
 import type { Acl } from '@lockstep/policy/acl';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { getLoginMount } from '@lockstep/service/places';
-import { getServicePath, getServiceRoleName, spiffeAuthMount, spiffeMount } from '@lockstep/service/names';
+import {
+  getServicePath,
+  getServiceRoleName,
+  getSpiffeRolePath,
+  spiffeAuthMount,
+  spiffeMount,
+} from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { resolvePermissions } from '../../../request/authenticate.ts';
 import { isEntityContained } from '../../inventory/holder.ts';
@@ -21,6 +27,7 @@ import { listCallers } from './instances.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
 import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
 import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 
 /** What a login of the service would result in. */
 export interface ServiceLogin {
@@ -103,8 +110,17 @@ export async function checkIdentity(
   const { spiffe } = context.service.delivery;
   if (spiffe === null) return [];
   const nextStep = 'an operator must look at lockstep spiffe rotation status';
-  const finding = await failOnError(nextStep, () => diagnoseIdentity(context, spiffe, login));
-  return [{ kind: 'identity', subject: spiffe.id, ...finding }];
+  const {
+    name,
+    definition: { runs_on: place },
+  } = context.service;
+  const steps: ServiceCheckStep[] = [];
+  for (const group of 'hosts' in place ? listPlaceGroups(place) : [undefined]) {
+    const role = getSpiffeRolePath(name, group);
+    const finding = await failOnError(nextStep, () => diagnoseIdentity(context, { ...spiffe, role }, login));
+    steps.push({ kind: 'identity', subject: spiffe.id, ...finding });
+  }
+  return steps;
 }
 
 async function diagnoseIdentity(

@@ -62,6 +62,8 @@ function checkObject(context: NeedContext, call: Call, need: Need): Finding | Pr
       return failOnError(`an operator must repair the issuer or the role in ${need.mount}`, () =>
         checkCertificates(context, call, need),
       );
+    case 'allowed':
+      return pass(`the service may ${need.capability} the path; only a request tests that its object exists`);
     case 'other':
       return checkOtherPath(context, need);
     default:

@@ -2,6 +2,7 @@
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/places';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';
@@ -15,12 +16,13 @@ export async function checkPlace(
   const place = context.service.definition.runs_on;
   if (!('hosts' in place))
     return [{ kind: 'place', subject: getLoginMount(place).slice(0, -1), ...(await checkAuthMount(context)) }];
-  const found = checkGroup(context, place.hosts, hosts.items);
-  const message = `${found.message}, among the first ${scannedHostsMax} hosts`;
-  const finding = hosts.isComplete
-    ? found
-    : warn(message, found.next_step || `lockstep host list -group ${place.hosts}`);
-  return [{ kind: 'place', subject: place.hosts, ...finding }];
+  return listPlaceGroups(place).map((group) => {
+    const members = hosts.items.filter((host) => host.group === group);
+    const found = checkGroup(context, group, members);
+    const message = `${found.message}, among the first ${scannedHostsMax} hosts`;
+    const finding = hosts.isComplete ? found : warn(message, found.next_step || `lockstep host list -group ${group}`);
+    return { kind: 'place', subject: group, ...finding };
+  });
 }
 
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */

@@ -1,6 +1,7 @@
 // Finds where a service runs: in the reports of its group's hosts, and in the access inventory.
 import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
 import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { iterateUsesOfPath } from '../../inventory/uses/read-uses.ts';
 import { scanGroupHosts } from '../../hosts/read-hosts.ts';
@@ -20,15 +21,15 @@ export interface BoundedList<T> {
   readonly isComplete: boolean;
 }
 
-/** Lists the hosts of the service's group. A service that does not run on hosts has none. */
+/** Lists the hosts of the service's groups. A service that does not run on hosts has none. */
 export async function listGroupHosts({ runtime, call, service }: ServiceContext): Promise<BoundedList<GroupHost>> {
-  const place = service.definition.runs_on;
   const items: GroupHost[] = [];
-  for await (const { services, ...one } of 'hosts' in place ? scanGroupHosts(runtime, call, place.hosts) : []) {
-    if (items.length === scannedHostsMax) return { items, isComplete: false };
-    const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
-    items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
-  }
+  for (const group of listPlaceGroups(service.definition.runs_on))
+    for await (const { services, ...one } of scanGroupHosts(runtime, call, group)) {
+      if (items.length === scannedHostsMax) return { items, isComplete: false };
+      const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
+      items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
+    }
   return { items, isComplete: true };
 }
 

@@ -8,6 +8,7 @@ import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { getServiceRoleName } from '@lockstep/service/names';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { formatRepository } from '@lockstep/contract/service-place';
 import { formatTime } from '../../inventory/reports/context.ts';
 import { type MemberFlush, readEvidence } from '../../inventory/uses/evidence.ts';
 import { iterateUsesOfCaller } from '../../inventory/uses/read-uses.ts';
@@ -109,14 +110,13 @@ function listHostInstances(
 }
 
 function listSharedInstance(
-  place: Exclude<ServicePlace, { readonly hosts: string }>,
+  place: Exclude<ServicePlace, { readonly hosts: unknown }>,
   activities: ReadonlyMap<string, Activity>,
 ): readonly ServiceInstance[] {
   const activity = activities.get('');
   if (activity === undefined) return [];
   if ('kubernetes' in place) return [formatInstance('pod', place.kubernetes, activity)];
-  const { repository, branch } = 'github' in place ? place.github : place.gitlab;
-  return [formatInstance('job', `${repository}@${branch}`, activity)];
+  return [formatInstance('job', formatRepository('github' in place ? place.github : place.gitlab), activity)];
 }
 
 function formatInstance(kind: ServiceInstance['kind'], name: string, activity: Partial<Activity>): ServiceInstance {

@@ -1,0 +1,86 @@
+// Parses a service's variables. The server and the agent share this code, so both refuse a reserved variable.
+import { variableNameLengthMax } from '../limits.ts';
+import type { Mapping } from './file-spec.ts';
+import { requiredVariablesMax, sourcesPerWorkloadMax } from './limits.ts';
+import { listNamedSources } from './parse-files.ts';
+import { parseTemplateSetting } from './parse-template-setting.ts';
+import { isReservedVariable } from './reserved-variables.ts';
+import type { Setting } from './setting.ts';
+import { variableNamePattern } from './shell-syntax.ts';
+import { listPaths, listSuppliers } from './variables.ts';
+
+/** The settings of a variable that is not written as `PATH#FIELD`. */
+export const variableKeys: readonly string[] = ['value', 'from', 'sources', 'template'];
+
+/**
+ * Parses `env_from`, `env` and `require` of a definition or a delivery, and returns their mappings in that order.
+ *
+ * @throws {ConfigError}
+ */
+export function parseServiceVariables(root: Setting): readonly Mapping[] {
+  const [whole, env, required] = [root.get('env_from'), root.get('env'), root.get('require')];
+  const [paths, entries] = [whole.asOptionalList(), env.optional?.asEntries() ?? []];
+  if (paths.length + entries.length > sourcesPerWorkloadMax)
+    env.fail(`must have at most ${sourcesPerWorkloadMax} entries, together with env_from`);
+  const mappings = [
+    ...paths.map((path) => mapSecret('env_from', undefined, parsePath(path))),
+    ...entries.map(([name, setting]) => parseVariable(name, setting)),
+  ];
+  if (listPaths(mappings).length > sourcesPerWorkloadMax)
+    env.fail(`must have at most ${sourcesPerWorkloadMax} different sources`);
+  if (required.asOptionalList().length > requiredVariablesMax)
+    required.fail(`must have at most ${requiredVariablesMax} variables`);
+  return [...mappings, ...required.asOptionalList().map((setting) => parseRequirement(setting, mappings))];
+}
+
+function mapSecret(origin: string, name: string | undefined, path: string): Mapping {
+  return { kind: 'secret', origin, name, path, isFromService: true };
+}
+
+function parseVariable(name: string, setting: Setting): Mapping {
+  const origin = `env.${name}`;
+  requireVariableName(name, setting);
+  if (!setting.isMapping) {
+    const [target = '', field] = setting.asText(/^[^#]+(#[^#\s\p{Cc}]+)?$/u, 'PATH or PATH#FIELD').split('#');
+    const path = parsePath(setting, target, '; write a literal as {value: TEXT}');
+    if (field === undefined) return mapSecret(origin, name, path);
+    requireUnreserved(name, setting);
+    return { kind: 'field', origin, name, path, field };
+  }
+  requireUnreserved(name, setting);
+  const value = setting.allowKeys(variableKeys).get('value').optional;
+  if (value !== undefined) {
+    if (setting.asEntries().length > 1) value.fail('cannot be combined with from, sources or template');
+    return { kind: 'value', origin, name, value: value.asText(/^[^\0]*$/, 'text without a NUL character') };
+  }
+  const named = listNamedSources(setting);
+  const sourceNames = named?.map(([key]) => key);
+  const format = parseTemplateSetting(setting, sourceNames, undefined) ?? setting.fail('needs value or template');
+  const sources = named?.map(([, source]) => (source.isText ? source : source.allowKeys(['from']).get('from')));
+  const paths = (sources ?? [setting.get('from')]).map((source) => parsePath(source));
+  return { kind: 'template', origin, name, paths, format };
+}
+
+function parseRequirement(setting: Setting, mappings: readonly Mapping[]): Mapping {
+  const name = setting.asText();
+  requireVariableName(name, setting);
+  requireUnreserved(name, setting);
+  if (listSuppliers(mappings, name).length === 0) setting.fail(`is ${name}, which no entry of env or env_from can set`);
+  return { kind: 'required', origin: 'require', name };
+}
+
+function parsePath(setting: Setting, path = setting.asText(), advice = ''): string {
+  if (!path.includes('/') || path.split('/').some((segment) => /^\.{0,2}$|[#\p{Cc}]/u.test(segment)))
+    setting.fail(`must name one secret, such as secret/shop/orders${advice}`);
+  return path;
+}
+
+function requireVariableName(name: string, setting: Setting): void {
+  if (!variableNamePattern.test(name) || name.length > variableNameLengthMax)
+    setting.fail(`must be named with up to ${variableNameLengthMax} letters, digits and _, and no leading digit`);
+}
+
+function requireUnreserved(name: string, setting: Setting): void {
+  if (isReservedVariable(name))
+    setting.fail('is a reserved variable, because it can make a program load other code; choose another name');
+}
