@@ -175,7 +175,8 @@ function createFilter(query: AuditQuery): ActionFilter {
 }
 
 /** The segment that KV version 2 has between the mount and a secret's name. */
-const kvSegmentPattern = /^(?:data|metadata|detailed-metadata|subkeys|delete|undelete|destroy|import)\//;
+const kvSegmentPattern =
+  /^(?:data|metadata|detailed-metadata|subkeys|delete|undelete|destroy|import|rollback|move|copy)\//;
 
 /** Uses the mount in each line, so it also works on files, in every namespace, and after a mount is moved or disabled. */
 function createPathFilter(text: string, searchedNamespace: string): ActionFilter {

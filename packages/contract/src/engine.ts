@@ -33,6 +33,7 @@ import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
 import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
 import type { SecretRevision } from './secret-revision.ts';
+import type { ImpliedRequest } from './implied-request.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -381,6 +382,8 @@ export interface Call {
      */
     readonly isIsolated?: boolean;
   }) => Promise<R>;
+  /** Set if the route has {@link Route.authorizedAs}. Adds an implied request, or throws `denied`. */
+  readonly authorize?: (request: ImpliedRequest) => void;
   /** Set in a request worker. Only `defineMainThreadTask` uses it. */
   readonly relayTask?: ((taskName: string, argument: unknown) => Promise<unknown>) | undefined;
 }
@@ -426,6 +429,11 @@ export interface Route<Fact> extends RouteDeclaration {
    * that name, and a pattern with a missing value is skipped. A final slash also selects the rules for `PATH/*`.
    */
   readonly restrictedBy?: readonly string[] | undefined;
+  /**
+   * Returns the request that the caller's policies must allow instead of this one. The rules of the route's own path then
+   * only restrict it. If the request is invalid, `fields` has only the path parameters.
+   */
+  readonly authorizedAs?: ((call: Call, fields: never) => ImpliedRequest) | undefined;
   readonly summary: string;
   readonly fields: Fields;
   /** Hints for the console's form. Only a write route has them. */
@@ -487,11 +495,12 @@ export type LockExemption = 'revocation' | 'unlock';
 
 /** The declaration of a {@link Route}. Its `fields` determine the handler's input type. Flags default to false. */
 export interface RouteDefinition<Fact, S extends Fields>
-  extends Partial<Omit<Route<Fact>, 'exists' | 'findLoginRole' | 'revalidate' | 'handle'>> {
+  extends Partial<Omit<Route<Fact>, 'authorizedAs' | 'exists' | 'findLoginRole' | 'revalidate' | 'handle'>> {
   readonly operation: Operation;
   readonly path: string;
   readonly summary: string;
   readonly fields: S;
+  readonly authorizedAs?: (call: Call, fields: Partial<FieldValues<S>>) => ImpliedRequest;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
   readonly revalidate?: (call: Call, fields: FieldValues<S>) => Validator;
@@ -521,6 +530,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     path: definition.path,
     aliasOf: definition.aliasOf,
     restrictedBy: definition.restrictedBy,
+    authorizedAs: definition.authorizedAs,
     summary: definition.summary,
     fields: definition.fields,
     form: definition.form,

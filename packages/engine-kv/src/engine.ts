@@ -35,7 +35,7 @@ import { buildRecursiveListReply } from './replies.ts';
 import { patchSecretMetadata, readSecretMetadata, removeSecret, writeSecretMetadata } from './secret-metadata.ts';
 import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
-import { patchSecret, writeSecret } from './write-secret.ts';
+import { describeRollback, patchSecret, rollBackSecret, writeSecret } from './write-secret.ts';
 import { disclosesSecret, inventory } from './inventory.ts';
 
 const route = createRouteFactory<KvFact>();
@@ -93,6 +93,19 @@ const secretRoutes: readonly Route<KvFact>[] = [
     summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
     handle: withEventOnSuccess(createWriteEventBuilder('data-patch'), patchSecret),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rollback/:path*',
+    restrictedBy: ['data/:path*'],
+    summary: 'Write an earlier version of a secret again, as the newest',
+    fields: {
+      path: pathField,
+      version: integerField({ description: 'Version to restore', required: true, min: 1 }),
+      options: writeFields.options,
+    },
+    authorizedAs: describeRollback,
+    handle: withEventOnSuccess(createWriteEventBuilder('data-write'), rollBackSecret),
   }),
   route.reviewed({
     operation: 'delete',

@@ -4,9 +4,11 @@ import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Author, KvFact } from './facts.generated.ts';
 import { requireSecretVersion } from './read-secret.ts';
-import { readKvConfig, readMetadata, readSecretSettings } from './records.ts';
-import { encodeSecret, mergePatch } from './secret-json.ts';
+import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
+import { decodeSecret, encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
+import type { ImpliedRequest } from '@lockstep/contract/implied-request';
+import { secretVersionStorageKey } from './keys.ts';
 
 export interface WriteRequest {
   readonly path: string;
@@ -35,6 +37,39 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const data = encodeSecret(request.data === null ? {} : mergePatch(before.data, patch));
   requireCas(call, path, parseCas(request.options));
   return buildWriteDecision(path, data, describeAuthor(call, 'patch'));
+}
+
+export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
+  readonly version: number;
+}
+
+/** Writes the data of an earlier version as a new version. Throws `not-found` if that version is missing or deleted. */
+export function rollBackSecret(call: Call, request: RollbackRequest): Decision<KvFact> {
+  const { path, version } = request;
+  const data = findReadableData(call, requireSecretPath(path), version);
+  if (data !== undefined) return writeSecret(call, { ...request, data });
+  throw new LockstepError('not-found', `version ${version} of ${call.mount.path}${path} is deleted or does not exist`, {
+    hint: 'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one',
+  });
+}
+
+/** Returns the write that has the same effect as a rollback. */
+export function describeRollback(
+  call: Call,
+  { path = '', version = 0, options = {} }: Partial<RollbackRequest>,
+): ImpliedRequest {
+  const readBody = (): JsonObject => ({
+    data: findReadableData(call, path, version) ?? {},
+    ...(Object.keys(options).length === 0 ? {} : { options }),
+  });
+  return { capability: 'update', path: `data/${path}`, readBody };
+}
+
+function findReadableData({ state, now }: Call, path: string, version: number): JsonObject | undefined {
+  const found = version === 0 ? undefined : readMetadata(state, path)?.versions.find((one) => one.version === version);
+  if (found === undefined || isDeletedOrDestroyed(found, now)) return undefined;
+  const stored = state.get(secretVersionStorageKey(path, version));
+  return stored && decodeSecret(stored);
 }
 
 function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author | undefined {

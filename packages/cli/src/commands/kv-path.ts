@@ -1,10 +1,21 @@
 import type { Command } from 'commander';
-import { getObjectField } from '@lockstep/contract/json';
+import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import { command, type CommandSession } from '../command.ts';
 import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
 
 export interface KvMountOption {
   readonly mount?: string;
+}
+
+export interface KvWriteOptions extends KvMountOption {
+  readonly cas?: number;
+  readonly force?: boolean;
+}
+
+/** Returns the `options` member of a write's body, if it needs one. */
+export function formatWriteOptions({ cas, force }: KvWriteOptions): JsonObject {
+  const options = { ...(cas === undefined ? {} : { cas }), ...(force === true ? { force } : {}) };
+  return Object.keys(options).length === 0 ? {} : { options };
 }
 
 export function createKvSubcommand(name: string, summary: string, examples: readonly string[]): Command {

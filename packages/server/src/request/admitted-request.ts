@@ -11,6 +11,7 @@ import type { CanonicalRequestTarget, ResolvedMount } from './resolution.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { ConflictCause } from '../apply/apply-transaction.ts';
 import type { ConflictRetrier } from './conflicts/conflict-retrier.ts';
+import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -27,6 +28,8 @@ export interface AdmittedRequest {
   readonly capability: Capability;
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
+  /** Set if the route has `authorizedAs`. These requests replace `target` and `capability` in the recorded uses. */
+  readonly implied?: { readonly allowed: readonly ImpliedRequest[]; readonly audit: () => Promise<void> } | undefined;
   readonly unknownFields: readonly string[];
   /** Set if the request names policies that do not exist. */
   readonly policyWarning?: string | undefined;

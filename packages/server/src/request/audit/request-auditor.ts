@@ -113,6 +113,12 @@ export class RequestAuditor {
     });
   }
 
+  /** Attributes an implied request to the caller of `request`. */
+  copyCaller(request: ApiRequest, implied: ApiRequest, isCreate: boolean): void {
+    const access = this.#callers.get(request);
+    if (access !== undefined) this.#callers.set(implied, { ...access, isCreate });
+  }
+
   /** Returns the token of an authenticated request, even if the request was then denied. */
   findCallerToken(request: ApiRequest): Token | undefined {
     return this.#callers.get(request)?.token;

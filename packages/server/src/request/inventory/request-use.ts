@@ -13,12 +13,19 @@ import { findEngine } from '../../apply/mount-engines.ts';
 /** Records the use of an engine's route, unless the route is public and so needs no policy. */
 export function recordRequestUse(
   { uses }: UseObserver,
-  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged }: AdmittedRequest,
+  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied }: AdmittedRequest,
   { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
 ): void {
   if (route.isPublic || token === undefined) return;
   const usedSudo = route.needsSudo || caller?.hasUsedSudo === true;
   const address = call.from?.address ?? '';
+  if (implied !== undefined) {
+    for (const one of implied.allowed) {
+      const used = { path: one.path, storedPath: one.path.replace(/\/$/, '') };
+      uses.record({ ...one, token, scope, target: used, nowMs: call.now, address, isMissing });
+    }
+    return;
+  }
   const { exposes } = route;
   const roleVersion =
     typeof exposes === 'object' && (exposes.findTtlSeconds ?? exposes.findAccount) !== undefined

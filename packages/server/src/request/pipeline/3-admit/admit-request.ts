@@ -23,6 +23,7 @@ import { isConsoleLogout } from '../../session-cookie.ts';
 import type { Resolution, ResolvedMount, ResolvedRoute } from '../../resolution.ts';
 import type { UseObserver } from '../../inventory/use-recorder.ts';
 import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
+import { ImpliedRequests } from './implied-requests.ts';
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
@@ -86,7 +87,9 @@ function admit(
     call,
     parsed.kind === 'ok' && !isPublic ? parsed.values : undefined,
   );
-  if (!isPublic && acl !== undefined)
+  const first = route.authorizedAs?.(call, (parsed.kind === 'ok' ? parsed.values : target.pathParameters) as never);
+  const implied = first && acl && new ImpliedRequests(runtime, { request, resolution, acl, call }, first);
+  if (!isPublic && acl !== undefined && implied === undefined)
     requireAllowedByPolicy(runtime, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
   requireOwnDerivedRole(runtime, scope, resolution, caller);
   requireMatchingRequest(request, mount, route);
@@ -102,7 +105,8 @@ function admit(
     engine: mount.engine,
     route,
     fields: parsed.values,
-    call,
+    call: implied === undefined ? call : { ...call, authorize: implied.authorize },
+    implied,
     unknownFields: validateUndeclaredFields(mount.engine.vaultFields ?? [], request, parsed.unknown),
     policyWarning: findUnknownPolicyWarning(runtime, acl, { route, fields: parsed.values, scope, storedPath }),
     expects: [...reads.take(principal?.expects ?? []), ...mountExpects],

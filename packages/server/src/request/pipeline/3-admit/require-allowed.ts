@@ -22,6 +22,8 @@ export interface AccessCheck {
   readonly target?: CanonicalRequestTarget;
   /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
   readonly canWrap?: boolean;
+  /** Replaces the request's body. */
+  readonly data?: ApiRequest['data'];
 }
 
 /**
@@ -48,11 +50,7 @@ function checkPolicies(runtime: Authorizer, request: ApiRequest, access: AccessC
       (needsSudo && !check.acl.allowsSudo(check.path)),
   );
   const deny = (broken = '', equivalentPath = ''): never => {
-    const id = runtime.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
-    throw new LockstepError('denied', 'permission denied', {
-      subcode: 'policy',
-      hint: `to see why: lockstep policy explain ${id}`,
-    });
+    throw createPolicyDenial(runtime, request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
   };
   if (failed === undefined) {
     const refusal = findEquivalentPathRefusal(acl, target, { anyOf, given });
@@ -67,10 +65,18 @@ function checkPolicies(runtime: Authorizer, request: ApiRequest, access: AccessC
   deny(broken);
 }
 
-function getPolicyInput(
-  { data, wrapTtl }: ApiRequest,
+export function createPolicyDenial(
+  { audit }: Authorizer,
+  ...denial: Parameters<Authorizer['audit']['createDenialId']>
+): LockstepError {
+  const hint = `to see why: lockstep policy explain ${audit.createDenialId(...denial)}`;
+  return new LockstepError('denied', 'permission denied', { subcode: 'policy', hint });
+}
+
+export function getPolicyInput(
+  { data: body, wrapTtl }: ApiRequest,
   { fields, pathParameters }: CanonicalRequestTarget,
-  { canWrap = true }: AccessCheck,
+  { canWrap = true, data = body }: Partial<AccessCheck>,
 ): AclRequestInput {
   const seconds = wrapTtl === undefined ? 0 : parseDuration('X-Vault-Wrap-TTL', wrapTtl);
   return {

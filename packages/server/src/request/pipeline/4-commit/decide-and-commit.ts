@@ -141,6 +141,7 @@ async function recordDecision(
   const { isPriority, allowedWhenDiskFull } = admitted.route;
   // The facts of a refusal, such as a failed login, must count in any case.
   if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
+  if (admitted.implied !== undefined) await admitted.implied.audit();
   // No reservation delays a revocation, a deletion or the count of a failed login.
   const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
   return await runtime.record(buildTransaction({ ...input, admitted }, unreserved), deadline, { allowedWhenDiskFull });

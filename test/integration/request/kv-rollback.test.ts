@@ -1,0 +1,45 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { rule } from '../services/team.fixture.ts';
+
+const node = await startTestNode();
+const root = new Session(node, node.rootToken);
+const update = (constraints = ''): string => rule('secret/data/*', 'update', constraints);
+
+beforeAll(async () => {
+  await root.write('sys/mounts/secret', { type: 'kv-v2' });
+  for (const name of ['a', 'b'])
+    for (const key of ['one', 'two']) await root.write(`secret/data/${name}`, { data: { key } });
+});
+afterAll(() => node.close());
+
+test.each([
+  [200, update()],
+  [200, update() + rule('secret/*', 'read')],
+  [200, update('allowed_parameters = { data = [] }\n required_parameters = ["data"]')],
+  [403, rule('secret/data/*', 'create read patch') + rule('secret/rollback/*', 'create update')],
+  [403, rule('secret/*', 'update') + rule('secret/data/a', 'deny')],
+  [403, update() + rule('secret/rollback/a', 'deny')],
+  [403, update('denied_parameters = { data = [] }')],
+  [403, update('allowed_parameters = { data = [{ key = "two" }], version = [] }')],
+  [403, update('required_parameters = ["options"]')],
+  [403, update('min_wrapping_ttl = "1m"')],
+])('a rollback returns %i with %j', async (status, policy) => {
+  const writer = await root.grant('writer', policy);
+  const response = await writer.call('POST', 'secret/rollback/a', { version: 1 });
+  expect(response.status).toBe(status);
+  expect(JSON.stringify(response.body)).not.toContain('"one"');
+});
+
+test('a rollback honors check-and-set, and refuses a deleted or missing version', async () => {
+  const rollBack = (version: number, cas?: number): Promise<number> =>
+    root.status('POST', 'secret/rollback/b', { version, options: { cas } });
+  await root.write('secret/metadata/b', { cas_required: true });
+  await root.send('DELETE', 'secret/data/b');
+  expect([await rollBack(1), await rollBack(1, 1), await rollBack(2, 2), await rollBack(9, 2)]).toEqual([
+    400, 400, 404, 404,
+  ]);
+  expect(await rollBack(1, 2)).toBe(200);
+  expect(await root.read('data', 'secret/data/b')).toMatchObject({ data: { key: 'one' }, metadata: { version: 3 } });
+});
