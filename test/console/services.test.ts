@@ -165,6 +165,19 @@ describe("a developer with only her team's policy", () => {
     expect(await copy(page, "the job's lines")).toMatch(/id-token: write.*run: lockstep run -service shop-mail --/s);
   });
 
+  browserTest('must confirm the removal of a field that a service requires', async (page) => {
+    await logInAsOwner(page);
+    await open(page, '#/secrets/secret/shop/orders?edit=yes');
+    await page.getByLabel('Value of key').fill('');
+    const save = page.getByRole('button', { name: /^Save as version/ });
+    await save.click();
+    await page.getByRole('alert').getByText('the field "key"').waitFor();
+    await page.getByLabel('Save without the required fields').check();
+    await save.click();
+    await expect.poll(() => readSecret('shop/orders')).toEqual({ key: '' });
+    await write('secret/rollback/shop/orders', { version: 1 });
+  });
+
   browserTest('does not replace a field that someone has added meanwhile, also in a narrow window', async (page) => {
     await write('sys/services/shop-race', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/race#key' } });
     await page.setViewportSize({ width: 360, height: 700 });

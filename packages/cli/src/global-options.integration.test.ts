@@ -102,6 +102,14 @@ test.each([
   await succeed(line, await succeed('token create -policy=printed -field=token'));
 });
 
+test('kv copy and kv move stay within a mount, and kv put takes -force', async () => {
+  await succeed('kv put -force team/kv/first/a key=one');
+  expect((await lockstep('kv move team/kv/first/a other/a')).err).toContain('same mount');
+  expect(await succeed('kv copy team/kv/first/a team/kv/first/b')).toContain('Success! Copied');
+  expect(JSON.parse(await succeed('kv move -r -format=json -mount=team/kv first/ second')).data).toEqual({ count: 2 });
+  expect(await succeed('kv get -field=key team/kv/second/b')).toContain('one');
+});
+
 test('kv rollback writes an earlier version again, unless it is deleted or missing', async () => {
   for (const line of ['put team/kv/r a=1', 'put team/kv/r a=2', 'delete team/kv/r']) await succeed(`kv ${line}`);
   for (const version of [2, 9])

@@ -1661,6 +1661,8 @@ export interface KvPutRequest {
 export interface PutOptions {
   /** Check-and-set: the expected current version, or 0 if the secret must not exist. */
   readonly cas?: number | undefined;
+  /** Writes even if that removes or empties a field that a service requires. */
+  readonly force?: boolean | undefined;
 }
 
 export interface KvPutResponse {

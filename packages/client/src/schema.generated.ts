@@ -318,7 +318,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   DatabaseDeleteStaticRoleRequest: { mount: [1, 'string'], name: [2, 'string'] },
   DatabaseDeleteStaticRoleResponse: { warnings: [1, 'string', 'repeated'] },
   KvPutRequest: { mount: [1, 'string'], path: [2, 'string'], data_json: [3, 'bytes'], options: [4, 'PutOptions'] },
-  PutOptions: { cas: [1, 'uint64', 'optional'] },
+  PutOptions: { cas: [1, 'uint64', 'optional'], force: [2, 'bool', 'optional'] },
   KvPutResponse: { version: [1, 'uint64'], created_time: [2, 'string'], deletion_time: [3, 'string'], destroyed: [4, 'bool'], custom_metadata: [5, 'string', 'map'], warnings: [6, 'string', 'repeated'] },
   KvPatchRequest: { mount: [1, 'string'], path: [2, 'string'], data_json: [3, 'bytes'], options: [4, 'PutOptions'] },
   KvPatchResponse: { version: [1, 'uint64'], created_time: [2, 'string'], deletion_time: [3, 'string'], destroyed: [4, 'bool'], custom_metadata: [5, 'string', 'map'], warnings: [6, 'string', 'repeated'] },

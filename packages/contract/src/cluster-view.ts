@@ -3,6 +3,7 @@ import type { ExternalKey } from './external-key.ts';
 import type { StateRollback } from './rollback.ts';
 import type { Link } from './provenance.generated.ts';
 import type { ProvenanceBinding } from './provenance.ts';
+import type { SecretConsumers } from './secret-consumers.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
@@ -50,6 +51,8 @@ export interface ClusterView {
   readonly satisfiesMfa: (login: EarlierLogin) => boolean;
   /** Returns the links that an SVID inherits from the service which has its ID. Any other ID has none. */
   readonly listServiceLinks: (spiffeId: string) => readonly Link[];
+  /** Returns the services that use a KV secret, if any. `path` is as in a definition, such as `secret/shop/orders`. */
+  readonly findSecretConsumers: (path: string) => SecretConsumers | undefined;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

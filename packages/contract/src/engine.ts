@@ -271,6 +271,8 @@ export interface Caller {
    * see.
    */
   readonly hasAccessUnder: (prefix: string) => boolean;
+  /** Returns the caller's capabilities on a path of the request's namespace. Used to decide what a message may name. */
+  readonly listCapabilities?: ((path: string) => readonly string[]) | undefined;
 }
 
 /** The network origin of a request. */

@@ -47,10 +47,12 @@ export const errorTable = {
  * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
  * - `rate-limit-quota`: a rate limit quota refused the request before it started.
  * - `overloaded`: the node shed the request before starting it.
+ * - `required-field`: a KV write removes a field that a service requires, and is not forced.
  * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
  */
 export type ErrorSubcode =
   | 'missing-token'
+  | 'required-field'
   | 'key-not-allowed'
   | 'policy'
   | 'unknown-namespace'

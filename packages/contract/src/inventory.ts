@@ -128,6 +128,12 @@ export interface SecretCatalog {
   readonly findSummary: (state: ReadableState, name: string, nowMs: number) => SecretSummary | undefined;
   /** Yields pages of the names that start with `prefix`. */
   readonly iterateNames: (state: ReadableState, prefix?: string) => AsyncGenerator<readonly string[]>;
+  /** Yields the secrets that were copied or moved from the path `name`, directly or through others. */
+  readonly iterateCopies: (state: ReadableState, name: string) => AsyncGenerator<SecretCopy>;
+  /** Lists the paths from which a secret was copied or moved. They need not exist. */
+  readonly listSources: (state: ReadableState, name: string) => readonly string[];
+  /** Converts a revision of the secret `name`, so that `isReplaced` reports whether a copy has none of its values. */
+  readonly toCopyRevision: (name: string, revision: string) => string;
   /** Reports whether a secret still has the data that a read returned. */
   readonly isRetained: (
     state: ReadableState,
@@ -138,7 +144,7 @@ export interface SecretCatalog {
 
 /** Times are in milliseconds since the Unix epoch. */
 export interface SecretSummary {
-  /** Creation time. Each write resets it on an unversioned mount. */
+  /** Creation time at this path. Each write resets it on an unversioned mount. */
   readonly createdMs: number;
   /** The current version: 0 if the secret has only metadata, and always 1 on an unversioned mount. */
   readonly version: number;
@@ -148,4 +154,13 @@ export interface SecretSummary {
   readonly author: { readonly actor: string; readonly entityId: string; readonly operation: string } | undefined;
   /** False if the current version is missing, deleted or destroyed. */
   readonly isReadable: boolean;
+}
+
+/** Times are in milliseconds since the Unix epoch. */
+export interface SecretCopy {
+  readonly name: string;
+  /** When the chain of copies and moves left the source. */
+  readonly forkedMs: number;
+  /** When it reached `name`. */
+  readonly copiedMs: number;
 }

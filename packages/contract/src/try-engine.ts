@@ -143,6 +143,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time' | 'getExternalKe
   isContained: () => false,
   satisfiesMfa: () => true,
   listServiceLinks: () => [],
+  findSecretConsumers: () => undefined,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,

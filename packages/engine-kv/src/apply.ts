@@ -1,13 +1,14 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { configKey, metadataKey, settingsKey, secretVersionStorageKey } from './keys.ts';
+import { configKey, lastCopyKey, metadataKey, settingsKey, secretVersionStorageKey } from './keys.ts';
 import { retainedVersionsDefault } from './limits.ts';
 import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import {
   kvConfigCodec,
   type KvFact,
   type MetadataWritten,
+  type SecretCopied,
   type SecretMetadata,
   secretMetadataCodec,
   secretSettingsCodec,
@@ -18,6 +19,7 @@ import {
 } from './facts.generated.ts';
 import { formatVersionMetadata } from './replies.ts';
 import { findRotationIndexKey, findValueOrigin, hasRotation } from './rotation.ts';
+import { extendLineage, putLineage, removeLineage } from './lineage.ts';
 
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
@@ -58,6 +60,8 @@ function applyChange(state: WritableState, fact: KvFact, at: FactApplyContext): 
       return writeOnlyVersion(state, fact, at.timeMs);
     case 'versionsImported':
       return importVersions(state, fact);
+    case 'secretCopied':
+      return copy(state, fact, at);
     default:
       return fact satisfies never;
   }
@@ -88,17 +92,14 @@ function writeSecret(state: WritableState, written: SecretWritten, timeMs: numbe
     currentVersion: version.version,
     oldestVersion: pruned.length === 0 ? before.oldestVersion : (versions[0]?.version ?? version.version),
     versions,
+    fieldLoss: written.fieldLoss,
   });
   return formatVersionMetadata(version, settings);
 }
 
 // Writes an unversioned secret as version 1 in the KV v2 storage layout, so that upgrading the mount to KV v2 moves no
 // data.
-function writeOnlyVersion(
-  state: WritableState,
-  written: { readonly path: string; readonly data: Uint8Array },
-  timeMs: number,
-): undefined {
+function writeOnlyVersion(state: WritableState, written: Omit<SecretWritten, 'author'>, timeMs: number): undefined {
   const version: SecretVersion = { ...secretVersionCodec.initial, version: 1, createdMs: timeMs };
   state.put(secretVersionStorageKey(written.path, version.version), written.data);
   putMetadata(state, written.path, {
@@ -107,6 +108,7 @@ function writeOnlyVersion(
     currentVersion: version.version,
     oldestVersion: 0,
     versions: [version],
+    fieldLoss: written.fieldLoss,
   });
 }
 
@@ -121,6 +123,7 @@ function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'ver
     updatedMs,
     currentVersion: versions.at(-1)?.version ?? before.currentVersion,
     oldestVersion,
+    fieldLoss: before.fieldLoss,
     versions: [...before.versions, ...versions.map((version) => ({ ...version, origin: undefined }))],
   });
 }
@@ -155,11 +158,28 @@ function writeSettings(state: WritableState, update: MetadataWritten, timeMs: nu
   putMetadata(state, update.path, { ...metadata, updatedMs: timeMs });
 }
 
+function copy(state: WritableState, fact: SecretCopied, at: FactApplyContext): undefined {
+  const { source, path } = fact;
+  const copyKey = (getKey: (name: string) => string): void => {
+    const stored = state.get(getKey(source));
+    if (stored !== undefined) state.put(getKey(path), stored);
+  };
+  const metadata = readOrInitMetadata(state, source, at.timeMs);
+  for (const { version } of metadata.versions) copyKey((name) => secretVersionStorageKey(name, version));
+  copyKey(settingsKey);
+  putMetadata(state, path, { ...metadata, fieldLoss: undefined });
+  const lineage = extendLineage(state, fact, at.timeMs);
+  if (fact.isMove) applyKvFact(state, { type: 'secretRemoved', path: source }, at);
+  putLineage(state, path, lineage);
+  state.put(lastCopyKey, emptyValue);
+}
+
 function remove(state: WritableState, path: string): undefined {
   for (const { version } of readMetadata(state, path)?.versions ?? [])
     state.delete(secretVersionStorageKey(path, version));
   state.delete(metadataKey(path));
   state.delete(settingsKey(path));
+  removeLineage(state, path);
 }
 
 function readOrInitMetadata(state: WritableState, path: string, timeMs: number): SecretMetadata {

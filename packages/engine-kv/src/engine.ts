@@ -37,6 +37,7 @@ import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { describeRollback, patchSecret, rollBackSecret, writeSecret } from './write-secret.ts';
 import { disclosesSecret, inventory } from './inventory.ts';
+import { copyFields, copySecrets, describeSource } from './copy-secrets.ts';
 
 const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
@@ -44,7 +45,8 @@ const writeFields = {
   path: pathField,
   data: secretField(withExactNumbers(patchObjectField({ description: 'Secret data' }))),
   options: objectField({
-    description: 'Set cas to write only if it matches the current version; 0 writes only if no version exists',
+    description:
+      'Set cas to write only if it matches the current version; 0 writes only if no version exists. Set force to remove a field that a service requires',
     default: {},
   }),
 };
@@ -148,6 +150,18 @@ const versionRoutes: readonly Route<KvFact>[] = (
     handle: withEventOnSuccess(createVersionChangeEventBuilder(name), (call, fields) =>
       changeVersionDeletionState(call, fields, type),
     ),
+  }),
+);
+
+const copyRoutes: readonly Route<KvFact>[] = ['Move', 'Copy'].map((verb) =>
+  route.reviewed({
+    operation: 'write',
+    path: `${verb.toLowerCase()}/:path*`,
+    restrictedBy: ['data/:path*', 'data/:to*'],
+    summary: `${verb} a secret or folder, with its versions and settings`,
+    fields: copyFields,
+    authorizedAs: describeSource,
+    handle: (call, fields) => copySecrets(call, fields, verb === 'Move'),
   }),
 );
 
@@ -275,6 +289,14 @@ export const kv: Engine = defineEngine<KvFact>({
   inventory,
   standby: { ordinaryWrites: ['*'] },
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
-  routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
+  routes: [
+    ...secretRoutes,
+    ...versionRoutes,
+    ...copyRoutes,
+    importRoute,
+    ...metadataRoutes,
+    ...configRoutes,
+    ...pathHintRoutes,
+  ],
   apply: applyKvFact,
 });

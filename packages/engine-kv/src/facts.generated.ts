@@ -15,6 +15,20 @@ export const authorCodec: wire.MessageCodec<Author> = wire.message({
   operation: wire.text(3),
 });
 
+/** The required fields that writes have removed or emptied, and that no write has restored. */
+export interface FieldLoss {
+  readonly removed: readonly string[];
+  /** The fields that the same writes added, such as a misspelled name. */
+  readonly added: readonly string[];
+  /** Time of the latest removal. */
+  readonly timeMs: number;
+}
+export const fieldLossCodec: wire.MessageCodec<FieldLoss> = wire.message({
+  removed: wire.repeatedText(1),
+  added: wire.repeatedText(2),
+  timeMs: wire.uint(3),
+});
+
 /**
  * Writes a new secret version. Its number is assigned when the fact is applied, so concurrent writes without
  * check-and-set do not conflict.
@@ -24,11 +38,13 @@ export interface SecretWritten {
   /** A JSON object in UTF-8. */
   readonly data: Uint8Array;
   readonly author: Author | undefined;
+  readonly fieldLoss: FieldLoss | undefined;
 }
 export const secretWrittenCodec: wire.MessageCodec<SecretWritten> = wire.message({
   path: wire.text(1),
   data: wire.bytes(2),
   author: wire.embed(3, authorCodec),
+  fieldLoss: wire.embed(4, fieldLossCodec),
 });
 
 /** A soft delete, which retains the data. */
@@ -120,10 +136,12 @@ export interface UnversionedSecretWritten {
   readonly path: string;
   /** A JSON object in UTF-8. */
   readonly data: Uint8Array;
+  readonly fieldLoss: FieldLoss | undefined;
 }
 export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretWritten> = wire.message({
   path: wire.text(1),
   data: wire.bytes(2),
+  fieldLoss: wire.embed(3, fieldLossCodec),
 });
 
 export interface ImportedVersion {
@@ -165,6 +183,19 @@ export const versionsImportedCodec: wire.MessageCodec<VersionsImported> = wire.m
   versions: wire.repeatedEmbed(5, importedVersionCodec),
 });
 
+/** Copies the versions and settings of `source` to `path`, which does not exist. */
+export interface SecretCopied {
+  readonly path: string;
+  readonly source: string;
+  /** Whether the source is removed. */
+  readonly isMove: boolean;
+}
+export const secretCopiedCodec: wire.MessageCodec<SecretCopied> = wire.message({
+  path: wire.text(1),
+  source: wire.text(2),
+  isMove: wire.bool(3),
+});
+
 export type KvFact =
   | ({ readonly type: 'secretWritten' } & SecretWritten)
   | ({ readonly type: 'versionsDeleted' } & VersionsDeleted)
@@ -174,7 +205,8 @@ export type KvFact =
   | ({ readonly type: 'secretRemoved' } & SecretRemoved)
   | ({ readonly type: 'configWritten' } & KvConfig)
   | ({ readonly type: 'unversionedSecretWritten' } & UnversionedSecretWritten)
-  | ({ readonly type: 'versionsImported' } & VersionsImported);
+  | ({ readonly type: 'versionsImported' } & VersionsImported)
+  | ({ readonly type: 'secretCopied' } & SecretCopied);
 export const kvFacts: wire.Codec<KvFact> = wire.createFactCodec({
   secretWritten: [1, secretWrittenCodec],
   versionsDeleted: [2, versionsDeletedCodec],
@@ -185,6 +217,7 @@ export const kvFacts: wire.Codec<KvFact> = wire.createFactCodec({
   configWritten: [7, kvConfigCodec],
   unversionedSecretWritten: [8, unversionedSecretWrittenCodec],
   versionsImported: [9, versionsImportedCodec],
+  secretCopied: [10, secretCopiedCodec],
 });
 
 /** The version that first had a value. */
@@ -225,6 +258,7 @@ export interface SecretMetadata {
   readonly oldestVersion: number;
   /** Retained versions, oldest first. */
   readonly versions: readonly SecretVersion[];
+  readonly fieldLoss: FieldLoss | undefined;
 }
 export const secretMetadataCodec: wire.MessageCodec<SecretMetadata> = wire.message({
   createdMs: wire.uint(1),
@@ -232,6 +266,7 @@ export const secretMetadataCodec: wire.MessageCodec<SecretMetadata> = wire.messa
   currentVersion: wire.uint(3),
   oldestVersion: wire.uint(4),
   versions: wire.repeatedEmbed(5, secretVersionCodec),
+  fieldLoss: wire.embed(6, fieldLossCodec),
 });
 
 /** Settings of one secret. The settings of a mount are kept as a KvConfig. */
@@ -254,4 +289,28 @@ export const secretSettingsCodec: wire.MessageCodec<SecretSettings> = wire.messa
   rotationPeriodSeconds: wire.uint(5),
   rotateByMs: wire.uint(6),
   rotateByVersion: wire.uint(7),
+});
+
+export interface SecretSource {
+  readonly path: string;
+  /** Time at which the secret was first copied or moved from this path. */
+  readonly copiedMs: number;
+  /** Whether every step from this path was a move. */
+  readonly isMove: boolean;
+}
+export const secretSourceCodec: wire.MessageCodec<SecretSource> = wire.message({
+  path: wire.text(1),
+  copiedMs: wire.uint(2),
+  isMove: wire.bool(3),
+});
+
+/** The paths from which a secret was copied or moved, directly or through others. */
+export interface SecretLineage {
+  readonly sources: readonly SecretSource[];
+  /** Time at which the secret got its current path. */
+  readonly copiedMs: number;
+}
+export const secretLineageCodec: wire.MessageCodec<SecretLineage> = wire.message({
+  sources: wire.repeatedEmbed(1, secretSourceCodec),
+  copiedMs: wire.uint(2),
 });

@@ -5,7 +5,8 @@ import { metadataPrefix } from './keys.ts';
 import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import type { EngineInventory, RouteDeclaration, SecretSummary } from '@lockstep/contract/inventory';
-import { fingerprintValues, hasOnlyNewValues, isRetained } from './value-fingerprint.ts';
+import { fingerprintValues, hasOnlyNewValues, isRetained, toCopyRevision } from './value-fingerprint.ts';
+import { iterateCopies, readLineage } from './lineage.ts';
 
 /** Declares the route that reads the data of the secrets below `folder`. */
 export function disclosesSecret(folder: string): RouteDeclaration {
@@ -18,7 +19,14 @@ export function disclosesSecret(folder: string): RouteDeclaration {
 export const inventory: EngineInventory = {
   findRevision: fingerprintValues,
   isReplaced: hasOnlyNewValues,
-  secrets: { findSummary: findSecretSummary, iterateNames: iterateSecretNames, isRetained },
+  secrets: {
+    findSummary: findSecretSummary,
+    iterateNames: iterateSecretNames,
+    isRetained,
+    iterateCopies,
+    toCopyRevision,
+    listSources: (state, name) => readLineage(state, name).sources.map(({ path }) => path),
+  },
 };
 
 /** Returns the summary of the secret `name`, which is relative to the mount, or undefined if it does not exist. */
@@ -27,7 +35,7 @@ export function findSecretSummary(state: ReadableState, name: string, nowMs: num
   if (metadata === undefined) return undefined;
   const current = metadata.versions.at(-1);
   return {
-    createdMs: metadata.createdMs,
+    createdMs: readLineage(state, name).copiedMs || metadata.createdMs,
     version: metadata.currentVersion,
     writtenMs: current?.createdMs ?? 0,
     author: current?.author,

@@ -4,6 +4,9 @@
 /** Storage key of the mount's configuration. */
 export const configKey = 'config';
 
+/** Every move and copy reads and writes this key, so one log entry applies at most one of them to a mount. */
+export const lastCopyKey = 'last-copy';
+
 export const metadataPrefix = 'meta/';
 
 /** Returns the storage key of a secret's version metadata. The secret exists as long as this key does. */

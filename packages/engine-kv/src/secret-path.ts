@@ -15,9 +15,9 @@ export const pathField = textField({
  * Returns `path` if it is canonical, so that each secret has exactly one path. Otherwise throws `invalid-input`. Paths
  * are case-sensitive.
  */
-export function requireSecretPath(path: string): string {
+export function requireSecretPath(path: string, field = 'path'): string {
   const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', `path ${rule}`);
+    throw new LockstepError('invalid-input', `${field} ${rule}`);
   };
   if (path === '') refuse('must not be empty');
   if (path.length > secretPathLengthMax) refuse(`must be at most ${secretPathLengthMax} characters long`);
@@ -30,7 +30,7 @@ export function requireSecretPath(path: string): string {
 }
 
 /** Validates a folder path and returns it with a trailing slash. The root is the empty string. */
-export function requireFolderPath(path: string): string {
+export function requireFolderPath(path: string, field = 'path'): string {
   const bare = path.endsWith('/') ? path.slice(0, -1) : path;
-  return bare === '' ? '' : `${requireSecretPath(bare)}/`;
+  return bare === '' ? '' : `${requireSecretPath(bare, field)}/`;
 }

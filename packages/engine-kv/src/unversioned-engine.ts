@@ -16,6 +16,7 @@ import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
 import { pathField, requireSecretPath } from './secret-path.ts';
 import { disclosesSecret, inventory } from './inventory.ts';
+import { checkRequiredFields } from './required-fields.ts';
 
 const route = createRouteFactory<KvFact>();
 const fields = { path: pathField };
@@ -39,12 +40,18 @@ function getRefreshSeconds(call: Call, data: JsonObject): number {
   }
 }
 
-function writeSecret(_call: Call, request: { readonly path: string; readonly secret: JsonObject }): Decision<KvFact> {
+/** The body is the secret, so a client could not force a write. A lost field therefore causes only a warning. */
+async function writeSecret(
+  call: Call,
+  request: { readonly path: string; readonly secret: JsonObject },
+): Promise<Decision<KvFact>> {
   const path = requireSecretPath(request.path);
   if (Object.keys(request.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
+  const data = encodeSecret(request.secret);
+  const check = await checkRequiredFields(call, { path, data: request.secret, isForced: true });
   return {
-    facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(request.secret) }],
-    reply: {},
+    facts: [{ type: 'unversionedSecretWritten', path, data, fieldLoss: check?.fieldLoss }],
+    reply: check?.reply ?? {},
   };
 }
 

@@ -265,6 +265,7 @@ describe('apply', () => {
         path,
         data: fc.constant(Buffer.from('{}')),
         author: fc.constant(undefined),
+        fieldLoss: fc.constant(undefined),
       }),
     },
     fc.record({ type: fc.constant('versionsDeleted' as const), path, versions }),

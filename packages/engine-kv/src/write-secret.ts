@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { integerField } from '@lockstep/contract/fields';
+import { booleanField, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Author, KvFact } from './facts.generated.ts';
 import { requireSecretVersion } from './read-secret.ts';
@@ -9,6 +9,9 @@ import { decodeSecret, encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { secretVersionStorageKey } from './keys.ts';
+import { checkRequiredFields, type FieldCheck } from './required-fields.ts';
+
+type WriteDecision = Decision<KvFact> | Promise<Decision<KvFact>>;
 
 export interface WriteRequest {
   readonly path: string;
@@ -20,23 +23,19 @@ export interface WriteRequest {
  * Writes a new version of a secret. The version number is assigned when the write is applied, so concurrent writes do
  * not conflict. If `options.cas` is set, it must equal the current version (0 if none exists).
  */
-export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact> {
-  const path = requireSecretPath(request.path);
-  const data = encodeSecret(requireData(request));
-  requireCas(call, path, parseCas(request.options));
-  return buildWriteDecision(path, data, describeAuthor(call, 'update'));
+export function writeSecret(call: Call, request: WriteRequest): WriteDecision {
+  requireSecretPath(request.path);
+  return decideWrite(call, request, requireData(request), 'update');
 }
 
 /** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
-export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact> {
+export function patchSecret(call: Call, request: WriteRequest): WriteDecision {
   const path = requireSecretPath(request.path);
   const patch = requireData(request);
   // Check the patch against the size and depth limits before merging it recursively.
   encodeSecret(patch);
   const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
-  const data = encodeSecret(request.data === null ? {} : mergePatch(before.data, patch));
-  requireCas(call, path, parseCas(request.options));
-  return buildWriteDecision(path, data, describeAuthor(call, 'patch'));
+  return decideWrite(call, request, request.data === null ? {} : mergePatch(before.data, patch), 'patch');
 }
 
 export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
@@ -44,7 +43,7 @@ export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
 }
 
 /** Writes the data of an earlier version as a new version. Throws `not-found` if that version is missing or deleted. */
-export function rollBackSecret(call: Call, request: RollbackRequest): Decision<KvFact> {
+export function rollBackSecret(call: Call, request: RollbackRequest): WriteDecision {
   const { path, version } = request;
   const data = findReadableData(call, requireSecretPath(path), version);
   if (data !== undefined) return writeSecret(call, { ...request, data });
@@ -79,11 +78,28 @@ function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author
   return { actor: caller.displayName, entityId: caller.entityId, operation };
 }
 
-function buildWriteDecision(path: string, data: Uint8Array, author: Author | undefined): Decision<KvFact> {
-  return {
-    facts: [{ type: 'secretWritten', path, data, author }],
-    reply: ([version]) => (version === undefined ? {} : { data: version }),
-  };
+function decideWrite(
+  call: Call,
+  { path, options }: WriteRequest,
+  data: JsonObject,
+  operation: 'update' | 'patch',
+): WriteDecision {
+  const encoded = encodeSecret(data);
+  requireCas(call, path, parseCas(options));
+  const decide = (check?: FieldCheck): Decision<KvFact> => ({
+    facts: [
+      {
+        type: 'secretWritten',
+        path,
+        data: encoded,
+        author: describeAuthor(call, operation),
+        fieldLoss: check?.fieldLoss,
+      },
+    ],
+    reply: ([version]) => (version === undefined ? {} : { data: version, ...check?.reply }),
+  });
+  const isForced = forceField.parse('options.force', options['force'] ?? false);
+  return checkRequiredFields(call, { path, data, isForced })?.then(decide) ?? decide();
 }
 
 function requireData(request: WriteRequest): JsonObject {
@@ -91,11 +107,12 @@ function requireData(request: WriteRequest): JsonObject {
   return request.data ?? {};
 }
 
+const forceField = booleanField({ description: 'Write even if a service requires a removed field', required: true });
 const casField = integerField({ description: 'Expected current version', required: true });
 
 function parseCas(options: JsonObject): number | undefined {
-  if (Object.keys(options).some((name) => name !== 'cas'))
-    throw new LockstepError('invalid-input', 'options may contain only cas');
+  if (Object.keys(options).some((name) => name !== 'cas' && name !== 'force'))
+    throw new LockstepError('invalid-input', 'options may contain only cas and force');
   const given = options['cas'];
   // As in Vault, an empty value is 0, so it cannot turn a conditional write into one that overwrites the secret.
   return given === undefined ? undefined : casField.parse('options.cas', given === null || given === '' ? 0 : given);

@@ -116,7 +116,7 @@ async function applySecrets(
         const path = formatPath(at);
         kv.apply(
           writer.mount(mount),
-          kvFacts.encode({ type: 'secretWritten', author: undefined, path, data }),
+          kvFacts.encode({ type: 'secretWritten', author: undefined, fieldLoss: undefined, path, data }),
           context,
         );
       }

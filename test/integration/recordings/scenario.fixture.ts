@@ -235,6 +235,8 @@ export class BackwardCompatibilityScenario {
     await this.#write('secret/delete/app/db', { versions: [1, 2] });
     await this.#write('secret/undelete/app/db', { versions: [1] });
     await this.#write('secret/destroy/app/db', { versions: [2] });
+    await this.#write('secret/copy/app/db', { to: 'copies/first' });
+    await this.#write('secret/move/copies/first', { to: 'copies/second' });
     await this.#write('secret/import/moved', {
       created_time: '2020-01-01T00:00:00Z',
       updated_time: '2021-01-01T00:00:00Z',

@@ -15,6 +15,7 @@ const service = {
   derived,
   watched: [{ apiPath: 'kv/shop', isListable: true }],
   loginMount: 'recorded',
+  requirements: [{ path: 'secret/shop/orders', fields: ['key'], prefixes: ['', 'API'], requiresAll: true }],
   pkiMounts: ['pki/'],
   placeLinks: [],
   authorLinks: [],

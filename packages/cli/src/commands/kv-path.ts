@@ -12,6 +12,8 @@ export interface KvWriteOptions extends KvMountOption {
   readonly force?: boolean;
 }
 
+export const forceHelp = 'write even if that removes or empties a field that a service requires';
+
 /** Returns the `options` member of a write's body, if it needs one. */
 export function formatWriteOptions({ cas, force }: KvWriteOptions): JsonObject {
   const options = { ...(cas === undefined ? {} : { cas }), ...(force === true ? { force } : {}) };
@@ -26,6 +28,8 @@ export function createKvSubcommand(name: string, summary: string, examples: read
 
 /** The location of a secret in a KV mount. */
 export interface KvLocation {
+  /** The mount's path, without a final slash. */
+  readonly mount: string;
   /** True for KV version 2. */
   readonly hasVersions: boolean;
   /** Returns the API path. KV version 2 inserts `kind`: `secret/app/db` becomes `secret/data/app/db`. */
@@ -43,6 +47,7 @@ export async function resolveKvLocation(
   const mountPath = mount === undefined ? found.mount : trimSlashes(mount);
   const rest = mount === undefined ? fullPath.slice(mountPath.length) : fullPath;
   return {
+    mount: mountPath,
     hasVersions: found.hasVersions,
     path: (kind) => joinPath(mountPath, found.hasVersions ? kind : '', rest),
   };

@@ -3,7 +3,7 @@ import type { SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { printResponse } from '../output.ts';
-import { createKvSubcommand, formatWriteOptions, type KvWriteOptions, resolveKvV2Path } from './kv-path.ts';
+import { createKvSubcommand, forceHelp, formatWriteOptions, type KvWriteOptions, resolveKvV2Path } from './kv-path.ts';
 
 /** Builds the `lockstep kv rollback` command. Unlike Vault's, it needs no read access. */
 export function buildKvRollbackCommand(connect: SessionFactory): Command {
@@ -12,6 +12,7 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
   ])
     .requiredOption('--version <number>', 'the version to restore', parseWholeNumber)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
+    .option('--force', forceHelp)
     .action(async (path: string, options: KvWriteOptions & { readonly version: number }, self: Command) => {
       const { version } = options;
       if (version === 0) throw createLocalError('--version must be at least 1');

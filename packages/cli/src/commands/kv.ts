@@ -14,7 +14,17 @@ import { parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
-import { resolveKvV2Path, resolveKvLocation, createKvSubcommand, type KvMountOption, requireKvV2 } from './kv-path.ts';
+import {
+  resolveKvV2Path,
+  resolveKvLocation,
+  createKvSubcommand,
+  type KvMountOption,
+  requireKvV2,
+  forceHelp,
+  formatWriteOptions,
+  type KvWriteOptions,
+} from './kv-path.ts';
+import { buildKvCopyCommand } from './kv-copy.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function buildKvCommand(connect: SessionFactory): Command {
@@ -31,6 +41,8 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(addImpactOptions(versionsCommand(connect, 'destroy', 'permanently remove the data of versions')))
     .addCommand(buildKvRollbackCommand(connect))
+    .addCommand(buildKvCopyCommand(connect, 'move'))
+    .addCommand(buildKvCopyCommand(connect, 'copy'))
     .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
@@ -43,20 +55,15 @@ function put(connect: SessionFactory): Command {
   ])
     .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), or @file or - with JSON or .env text')
     .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
+    .option('--force', forceHelp)
     .option('--field <name>', 'print only this field of the result')
     .action(
-      async (
-        path: string,
-        args: string[],
-        options: KvMountOption & { readonly cas?: number; readonly field?: string },
-        self: Command,
-      ) => {
+      async (path: string, args: string[], options: KvWriteOptions & { readonly field?: string }, self: Command) => {
         const session = connect(self);
         const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
         const location = await resolveKvLocation(session, path, options);
         if (options.cas !== undefined) requireKvV2(location);
-        const condition = options.cas === undefined ? {} : { options: { cas: options.cas } };
-        const body = location.hasVersions ? { data, ...condition } : data;
+        const body = location.hasVersions ? { data, ...formatWriteOptions(options) } : data;
         const response = await session.api.call('write', location.path('data'), body);
         const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
         printResponse(session.terminal, response, { format: session.format, field: options.field, done });
@@ -68,10 +75,11 @@ function patch(connect: SessionFactory): Command {
   return createKvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
     .argument('<key=value...>', 'fields to set')
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
-    .action(async (path: string, args: string[], options: KvMountOption & { readonly cas?: number }, self: Command) => {
+    .option('--force', forceHelp)
+    .action(async (path: string, args: string[], options: KvWriteOptions, self: Command) => {
       const session = connect(self);
       const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
-      const body = options.cas === undefined ? { data } : { data, options: { cas: options.cas } };
+      const body = { data, ...formatWriteOptions(options) };
       const response = await session.api.call('patch', await resolveKvV2Path(session, 'data', path, options), body);
       printResponse(session.terminal, response, { format: session.format, done: '' });
     });

@@ -169,15 +169,15 @@ export function buildKvGetCommand(namespace: string, { path }: KvMount, name: st
   return formatCommand('kv get', namespace, [`-mount=${path}`, name]);
 }
 
-/** Writes a secret. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */
+/** Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */
 export async function writeSecret(
   session: Session,
   mount: KvMount,
   name: string,
-  { value, cas }: { readonly value: JsonObject; readonly cas: number },
-): Promise<void> {
-  const body = mount.isVersioned ? { data: value, options: { cas } } : value;
-  await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body });
+  { value, ...options }: { readonly value: JsonObject; readonly cas: number; readonly force?: true },
+): Promise<readonly string[]> {
+  const body = mount.isVersioned ? { data: value, options } : value;
+  return (await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body })).warnings;
 }
 
 /** Adds fields to a secret, or creates it. Unlike a patch, it needs no `patch` capability, and never replaces a field. */

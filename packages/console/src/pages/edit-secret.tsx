@@ -7,6 +7,7 @@ import { toApiError } from '../api/use-query.ts';
 import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 import { ImportEnvDialog } from './import-env.tsx';
+import { Warnings } from '../components/response-fields.tsx';
 
 interface EditProps {
   readonly mount: KvMount;
@@ -28,8 +29,8 @@ interface Row {
 }
 
 /** Edits a secret as key-value rows or as one JSON document. */
-export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel }: EditProps): JSX.Element {
-  const session = useSession();
+export function SecretEditor(props: EditProps): JSX.Element {
+  const { name, initialValue } = props;
   const [rows, setRows] = useState<readonly Row[]>(() => secretToRows(initialValue ?? {}));
   const [json, setJson] = useState<string>();
   const [errorMessage, setErrorMessage] = useState('');
@@ -61,24 +62,52 @@ export function SecretEditor({ mount, name, initialValue, cas, onDone, onCancel 
         <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
       ) : null}
       <ErrorMessage text={errorMessage} />
-      <ActionForm
-        submitLabel={cas > 0 ? `Save as version ${cas + 1}` : 'Save'}
-        onCancel={onCancel}
-        onSubmit={async () => {
-          await writeSecret(session, mount, name, {
-            value: json === undefined ? rowsToSecret(rows) : parseSecret(json),
-            cas,
-          });
-          onDone();
-        }}
-      >
+      <SaveForm {...props} getValue={() => (json === undefined ? rowsToSecret(rows) : parseSecret(json))}>
         {json === undefined ? (
           <SecretRows rows={rows} onChange={setRows} />
         ) : (
           <JsonBox json={json} onChange={setJson} />
         )}
-      </ActionForm>
+      </SaveForm>
     </>
+  );
+}
+
+/** Offers to force a write only after a service's required field has refused it. */
+function SaveForm(
+  props: EditProps & { readonly getValue: () => JsonObject; readonly children: JSX.Element },
+): JSX.Element {
+  const { mount, name, cas, onDone, onCancel, getValue, children } = props;
+  const session = useSession();
+  const [force, setForce] = useState<boolean>();
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const save = async (): Promise<void> => {
+    try {
+      const found = await writeSecret(session, mount, name, { value: getValue(), cas, ...(force ? { force } : {}) });
+      if (force || found.length === 0) onDone();
+      else setWarnings(found.map((warning) => `Saved, but ${warning}.`));
+    } catch (error) {
+      if (toApiError(error).subcode === 'required-field') setForce(false);
+      throw error;
+    }
+  };
+  return warnings.length > 0 ? (
+    <>
+      <Warnings warnings={warnings} />
+      <button type="button" onClick={onDone}>
+        Continue
+      </button>
+    </>
+  ) : (
+    <ActionForm submitLabel={cas > 0 ? `Save as version ${cas + 1}` : 'Save'} onCancel={onCancel} onSubmit={save}>
+      {children}
+      {force === undefined ? null : (
+        <label class="option">
+          <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
+          Save without the required fields
+        </label>
+      )}
+    </ActionForm>
   );
 }
 

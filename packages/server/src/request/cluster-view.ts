@@ -20,10 +20,12 @@ import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 import { listSpiffeIdLinks, hasRefusedLink } from './service-links.ts';
+import { type ConsumerSource, findSecretConsumers } from './secret-consumers.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
   runtime: StandbyWaiter &
+    ConsumerSource &
     Pick<StateReader, 'rollback' | 'time' | 'factVersion'> &
     Pick<EngineRunner, 'createInternalCall' | 'features'>,
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
@@ -68,6 +70,7 @@ export function createClusterView(
     readProvenance: (claims) => verifyClaimLinks(runtime.state(clusterMounts.token), claims),
     isContained: (links) => hasRefusedLink(runtime, links),
     listServiceLinks: (spiffeId) => listSpiffeIdLinks(runtime, scope.id, spiffeId),
+    findSecretConsumers: (path) => findSecretConsumers(runtime, scope, path),
     hasChildNamespace: (name) =>
       findChildIgnoringCase(runtime.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {

@@ -48,6 +48,7 @@ export function listKvMounts(
 }
 
 function isShortName({ routes }: ResolvedMount, name: string): boolean {
-  const found = routes.find('read', name);
-  return found.kind === 'found' && found.match.route.isPathHint;
+  const found = routes.find('write', name);
+  // No policy grants the path of a route with `authorizedAs`, and no use has it, so `secret/copy` is a secret.
+  return found.kind === 'found' && (found.match.route.isPathHint || found.match.route.authorizedAs !== undefined);
 }

@@ -443,7 +443,12 @@ export class Runtime implements Authorizer, EngineRunner {
 
 /** `sudo` applies only to the path that the client requested, and its identity only to that path's namespace. */
 function toNestedCaller(caller: Caller, isSameNamespace: boolean): Caller {
-  const foreign = { isFromOtherNamespace: true, identity: emptyIdentity, hasAccessUnder: () => false };
+  const foreign = {
+    isFromOtherNamespace: true,
+    identity: emptyIdentity,
+    hasAccessUnder: () => false,
+    listCapabilities: undefined,
+  };
   const overrides: Partial<Caller> = { hasSudo: false, ...(isSameNamespace ? {} : foreign) };
   // A copy would run the caller's getters, which add keys to the read set.
   return new Proxy(caller, {

@@ -9,11 +9,14 @@ import {
   serviceRecordCodec,
 } from './facts.generated.ts';
 import {
+  consumersPrefix,
+  readConsumerNames,
   findOwnerRecordByGroup,
   hostGroupPrefix,
   ownerByGroupPrefix,
   ownerPrefix,
   readOwnerRecord,
+  readServiceRecord,
   retainedEditsPrefix,
   serviceCountKey,
   servicePrefix,
@@ -34,8 +37,10 @@ export const serviceEngine: Engine = defineEngine<ServiceFact>({
 function applyServiceFact(state: WritableState, fact: ServiceFact): void {
   switch (fact.type) {
     case 'serviceWritten':
+      indexConsumer(state, fact.name, fact.requirements);
       return setService(state, fact.name, serviceRecordCodec.encode(fact));
     case 'serviceDeleted':
+      indexConsumer(state, fact.name, []);
       return setService(state, fact.name, undefined);
     case 'hostGroupWritten':
       return state.put(hostGroupPrefix + fact.name, hostGroupCodec.encode(fact));
@@ -53,6 +58,17 @@ function applyServiceFact(state: WritableState, fact: ServiceFact): void {
         : state.put(retainedEditsPrefix + fact.key, Buffer.from(fact.editsJson));
     default:
       return fact satisfies never;
+  }
+}
+
+function indexConsumer(state: WritableState, name: string, secrets: readonly { readonly path: string }[]): void {
+  const paths = secrets.map(({ path }) => path);
+  const former = readServiceRecord(state, name)?.requirements.map(({ path }) => path) ?? [];
+  for (const path of new Set([...former, ...paths])) {
+    const names = readConsumerNames(state, path)?.filter((other) => other !== name) ?? [];
+    if (paths.includes(path)) names.push(name);
+    if (names.length === 0) state.delete(consumersPrefix + path);
+    else state.put(consumersPrefix + path, Buffer.from(names.join(' ')));
   }
 }
 

@@ -26,6 +26,20 @@ export const watchedSecretCodec: wire.MessageCodec<WatchedSecret> = wire.message
   isListable: wire.bool(2),
 });
 
+/** A `FieldRequirement` of packages/service. */
+export interface StoredFieldRequirement {
+  readonly path: string;
+  readonly fields: readonly string[];
+  readonly prefixes: readonly string[];
+  readonly requiresAll: boolean;
+}
+export const storedFieldRequirementCodec: wire.MessageCodec<StoredFieldRequirement> = wire.message({
+  path: wire.text(1),
+  fields: wire.repeatedText(2),
+  prefixes: wire.repeatedText(3),
+  requiresAll: wire.bool(4),
+});
+
 /** Used both in the log and in the state. */
 export interface ServiceRecord {
   readonly name: string;
@@ -48,6 +62,8 @@ export interface ServiceRecord {
   readonly authorLinks: readonly Link[];
   /** When the place last changed, or the service replaced one that was just deleted. Otherwise 0. */
   readonly movedMs: number;
+  /** One for each KV secret that the service uses. */
+  readonly requirements: readonly StoredFieldRequirement[];
 }
 export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = wire.message({
   name: wire.text(1),
@@ -63,6 +79,7 @@ export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = wire.message
   placeLinks: wire.repeatedEmbed(16, linkCodec),
   authorLinks: wire.repeatedEmbed(17, linkCodec),
   movedMs: wire.uint(18),
+  requirements: wire.repeatedEmbed(50, storedFieldRequirementCodec),
 });
 
 export interface ServiceDeleted {

@@ -13,6 +13,8 @@ type Reader = Pick<ReadableState, 'get'>;
 
 export const servicePrefix = 'service/';
 export const serviceCountKey = 'service-count';
+/** Prefix of the index from a KV path, as a definition spells it, to the names of its services. */
+export const consumersPrefix = 'consumers/';
 export const hostGroupPrefix = 'group/';
 export const ownerPrefix = 'owner/';
 /** Prefix of the index that maps a group's ID to the name of its latest owner record. */
@@ -21,12 +23,18 @@ export const ownerByGroupPrefix = 'owner-by-group/';
 export const retainedEditsPrefix = 'edits/';
 
 const decodeService = memoizeParser(serviceRecordCodec.decode);
+const decodeNames = memoizeParser((bytes) => Buffer.from(bytes).toString().split(' '));
 const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
 const decodeOwner = memoizeParser(ownerRecordCodec.decode);
 
 export function readServiceRecord(state: Reader, name: string): ServiceRecord | undefined {
   const stored = state.get(servicePrefix + name);
   return stored === undefined ? undefined : decodeService(stored);
+}
+
+export function readConsumerNames(state: Reader, path: string): readonly string[] | undefined {
+  const stored = state.get(consumersPrefix + path);
+  return stored && decodeNames(stored);
 }
 
 export function readHostGroup(state: Reader, name: string): HostGroup | undefined {

@@ -46,6 +46,7 @@ import { findUnnamedPredecessor, scanFormerEntities, scanSecretIdEntities } from
 import { findApprovalEndMs } from './suspension-monitor.ts';
 import { UseSummary } from './use-summary.ts';
 import { formatSubject } from '../../apply/inventory/keys.ts';
+import { scanRelatedSecrets } from './copied-secrets.ts';
 
 export interface ItemSearch extends RecordSearch {
   readonly call: Pick<Call, 'now' | 'signal'>;
@@ -152,6 +153,7 @@ class ItemFinder {
     const holders = [...own, ...callers, ...tally.callers.values()];
     if (this.#problems.size > 0) await this.#addAllowed(holders);
     await this.#addUnrevoked(holders);
+    await this.#addRelatedSecrets();
     if (hasReadReplacement || (approvalEndMs > 0 && this.#hasReadRotated)) this.#problems.add(replacementProblem);
     const detached = [...this.#detachedPaths].filter((path) => path !== '').join(', ');
     if (this.#detachedPaths.size > 0)
@@ -189,7 +191,8 @@ class ItemFinder {
     if (isMerged || isForwarded || !['create', 'update', 'patch'].includes(capability)) return false;
     const { apiPath, secret } = resolveKvPath(runtime, scope, path);
     const summary = secret?.catalog.findSummary(getScanState(runtime, secret.mount.id), secret.name, call.now);
-    return apiPath === path && summary?.author !== undefined && summary.version > 0 && summary.writtenMs < this.#fromMs;
+    if (apiPath !== path || summary?.author === undefined) return false;
+    return summary.version > 0 && Math.max(summary.createdMs, summary.writtenMs) < this.#fromMs;
   }
 
   /** Adds the uses that no link leads to. Returns true if one has read a secret that was written after the block. */
@@ -201,6 +204,13 @@ class ItemFinder {
       await this.#addUse({ ...use, isUnlinked: true }, false);
     }
     return hasReadReplacement;
+  }
+
+  async #addRelatedSecrets(): Promise<void> {
+    for await (const item of scanRelatedSecrets(this.#search.runtime, [...this.#items.values()])) {
+      if (this.#isFull()) return;
+      this.#add(item);
+    }
   }
 
   async #addOtherEntities(): Promise<void> {

@@ -61,3 +61,5 @@ export const reasonLengthMax = 256;
 export const otherEntitiesMax = 100;
 /** Maximum containments of other entities that one request examines. Any further one counts as unresolved. */
 export const followedContainmentsMax = 200;
+/** Maximum copies of exposed secrets that one status compares. One item stands for the others. */
+export const copiesPerStatusMax = 10_000;

@@ -32,6 +32,7 @@ import {
 } from './items.ts';
 import { otherEntitiesMax } from './limits.ts';
 import { findEntityCreationMs, findContainmentScope, getStore, isSpared } from './store.ts';
+import { findLateCopies } from './copied-secrets.ts';
 
 /**
  * Searches the recorded logins of the operator's namespace and its descendants.
@@ -147,7 +148,7 @@ interface LateSearch {
   readonly flushMembers: FlushMembers;
 }
 
-/** Returns the items for the logins after the last scan, and for the login credentials that have begun to work since. */
+/** Returns the items for the logins and copies after the last scan, and for the login credentials that have begun to work since. */
 export async function findLateItems(
   runtime: Runtime,
   call: Call,
@@ -160,6 +161,7 @@ export async function findLateItems(
   const items = [
     ...(home === undefined ? [] : listLoginItems(runtime, home, containment)),
     ...(await findRedefinedLogins(runtime, containment, stored)),
+    ...(await findLateCopies(runtime, stored)),
     ...(await findLateExternalLogins(runtime, containment, search)),
     ...(await findExternalCredentialLogins(runtime, containment, {
       items: stored,

@@ -32,6 +32,7 @@ import { findLateItems } from './other-entities.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { hasLaterImport } from './later-imports.ts';
+import { findLateCopies } from './copied-secrets.ts';
 
 /** The ID of the item that records an operator's dismissal of incomplete evidence. Its revision is the text of the problems. */
 export const evidenceItemId = 'evidence';
@@ -120,7 +121,9 @@ export async function readStatus(
   const items = filterVisibleItems(runtime, call, containment, await listItems(runtime, containment));
   const open = new Set(await filterOpenItems(runtime, call, items));
   const isLast = stored.isFinished && open.size === 0;
-  const late = isLast ? await findLateItems(runtime, call, containment, { stored: items, flushMembers }) : [];
+  const late = isLast
+    ? await findLateItems(runtime, call, containment, { stored: items, flushMembers })
+    : await findLateCopies(runtime, items);
   const rest = [...items.filter(({ kind }) => kind === 'entity'), ...late];
   for (const item of await filterUnresolvedItems(runtime, call, rest, { containment, flushMembers })) open.add(item);
   const lists = await formatLists(runtime, call, [...open], page);

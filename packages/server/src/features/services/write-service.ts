@@ -32,6 +32,7 @@ import { deriveServicePrincipal, isSuspended } from '../../request/service-links
 import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } from './authorship.ts';
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 import { createMountFinder } from '../../request/mount-finder.ts';
+import { listKvRequirements } from '@lockstep/service/required-fields';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -214,10 +215,11 @@ async function updateHostGroups(
 
 function buildRecord(
   { runtime, call, scope }: NestedRequests,
-  { name, definition }: ParsedService,
+  service: ParsedService,
   { delivery, watched, pkiMounts }: ServiceExpansion,
   before: StoredService | undefined,
 ): Omit<ServiceRecord, 'derived' | keyof Authorship> {
+  const { name, definition } = service;
   const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
   const loginMount = findMountByPath(runtime.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');
@@ -232,6 +234,7 @@ function buildRecord(
     watched,
     pkiMounts,
     loginMount,
+    requirements: listKvRequirements(service, createMountFinder(runtime, scope)),
   };
 }
 

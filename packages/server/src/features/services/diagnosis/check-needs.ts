@@ -22,6 +22,7 @@ import type { Visibility } from '../../inventory/reports/visibility.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
+import { listLostFields } from '@lockstep/engine-kv/required-fields';
 
 interface NeedContext extends ServiceContext {
   /** The service's. */
@@ -71,11 +72,11 @@ function checkObject(context: NeedContext, call: Call, need: Need): Finding | Pr
   }
 }
 
-function checkSecret({ visibility, scope }: NeedContext, call: Call, need: ReadNeed): Finding {
+function checkSecret({ visibility, scope, service }: NeedContext, call: Call, need: ReadNeed): Finding {
   const path = need.path.slice(need.mount.length);
   const data = readSecretData(call, path);
   const names = typeof data === 'string' ? [] : Object.keys(data).filter((name) => data[name] !== null);
-  const fields = need.fields.filter((field) => !names.includes(field));
+  const { fields, alternative } = findMissingFields(service, call, need, names);
   const missing = { missing_secret: { mount: need.mount.slice(0, -1), path, fields } };
   const values = (fields.length === 0 ? ['FIELD'] : fields).map((field) => `${field}=VALUE`).join(' ');
   const put = `lockstep kv put ${need.path} ${values}`;
@@ -93,13 +94,28 @@ function checkSecret({ visibility, scope }: NeedContext, call: Call, need: ReadN
   if (fields.length > 0) {
     const add = need.kind === 'kv-v2' ? `lockstep kv patch ${need.path} ${values}` : `${put}, with its other fields`;
     const others = isShown && list !== '' ? `; it has ${list}` : '';
-    return { ...fail(`the secret has no field ${quoteAll(fields)}${others}`, add), ...missing, ...shown };
+    return { ...fail(`the secret has no field ${quoteAll(fields)}${others}`, add + alternative), ...missing, ...shown };
   }
   if (names.length === 0) return { ...warn('the secret has no fields', put), ...missing, ...shown };
   return { ...pass(`the secret exists${list === '' ? '' : `, and has ${list}`}`), ...shown };
 }
 
-function readSecretData(call: Call, path: string): JsonObject | 'missing' | 'deleted' {
+/** A field that has always been empty is not missing, but one that a write has emptied is. */
+function findMissingFields(
+  { requirements, createdMs }: ServiceContext['service'],
+  call: Call,
+  need: ReadNeed,
+  names: readonly string[],
+): { readonly fields: readonly string[]; readonly alternative: string } {
+  const requirement = requirements.find(({ path }) => path === need.path);
+  const lost = listLostFields(call.state, need.path.slice(need.mount.length), createdMs);
+  const present = new Set(names).difference(new Set(lost));
+  const fields = [...new Set([...need.fields, ...(requirement?.fields ?? [])]).difference(present)];
+  if (fields.length > 0 || requirement?.requiresAll !== true) return { fields, alternative: '' };
+  return { fields: lost, alternative: '; if the removal was intended, add "require" to the definition' };
+}
+
+export function readSecretData(call: Call, path: string): JsonObject | 'missing' | 'deleted' {
   try {
     return requireSecretVersion(call, { path, version: 0, replyName: undefined }).data;
   } catch (error) {

@@ -17,6 +17,7 @@ import { checkDenials, type MemberDenials } from './denials.ts';
 import { listGroupHosts } from './instances.ts';
 import { fail, pass, restoreDerived, warn } from './step.ts';
 import { checkAuthors } from '../authorship.ts';
+import { checkVariables } from './check-variables.ts';
 
 type Kind = ServiceCheckStep['kind'];
 
@@ -56,6 +57,7 @@ export async function checkService(
     ...(wants('login') ? await checkLogin(context, login) : []),
     ...(wants('identity') ? await checkIdentity(context, login) : []),
     ...(await checkNeeds(context, login, kinds)).map((step) => withRoleDrift(step, drift)),
+    ...(wants('secret') ? await checkVariables(context) : []),
     ...checkPeers(context),
     ...checkDenials(context, denials),
   ];

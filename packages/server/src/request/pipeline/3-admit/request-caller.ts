@@ -62,6 +62,10 @@ export class RequestCaller implements Caller {
     return this.#scope.ancestors.find((id) => mayContain(runtime, this.#principal.token, readScope(runtime, id)));
   }
 
+  get listCapabilities(): Caller['listCapabilities'] {
+    return (path) => this.#principal.acl.capabilities(path);
+  }
+
   get satisfiedMfa(): readonly string[] {
     return this.#principal.token.satisfiedMfa;
   }

@@ -1,0 +1,40 @@
+import type { Command } from 'commander';
+import type { SessionFactory } from '../command.ts';
+import { createLocalError } from '../failure.ts';
+import { printResponse } from '../output.ts';
+import { createKvSubcommand, type KvMountOption, requireKvV2, resolveKvLocation } from './kv-path.ts';
+
+/** Builds the `lockstep kv move` or `lockstep kv copy` command. */
+export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy'): Command {
+  return createKvSubcommand(verb, `${verb} a secret or folder, with its history`, [
+    `lockstep kv ${verb} secret/app/db secret/shop/db`,
+    `lockstep kv ${verb} -r -mount=secret app shop`,
+  ])
+    .argument('<target>', 'the new path, in the same mount; it must not exist')
+    .option('-r, --recursive', 'treat both paths as folders')
+    .action(
+      async (
+        path: string,
+        target: string,
+        options: KvMountOption & { readonly recursive?: boolean },
+        self: Command,
+      ) => {
+        const session = connect(self);
+        const source = await resolveKvLocation(session, path, options);
+        requireKvV2(source);
+        const prefix = options.mount === undefined ? `${source.mount}/` : '';
+        if (!target.startsWith(prefix))
+          throw createLocalError(`the target must be in the same mount, and start with ${prefix}`);
+        const recursive = options.recursive === true;
+        const response = await session.api.call('write', source.path(verb), {
+          to: target.slice(prefix.length),
+          recursive,
+        });
+        const done = `Success! ${verb === 'move' ? 'Moved' : 'Copied'} ${path} to: ${target}`;
+        printResponse(session.terminal, session.format === 'json' ? response : { ...response, data: undefined }, {
+          format: session.format,
+          done,
+        });
+      },
+    );
+}

@@ -1,0 +1,25 @@
+import type { Caller } from './engine.ts';
+
+/** The services that use a KV secret. A decision depends on them being unchanged. */
+export interface SecretConsumers {
+  /** Returns a phrase such as `service "web"`, or `a service` if the caller may read none of them. */
+  readonly describe: (caller: Caller | undefined) => string;
+  /** Returns the strongest objection to a write, or undefined if no service requires a removed field. */
+  readonly findObjection: (change: FieldChange, caller: Caller | undefined) => Promise<Objection | undefined>;
+}
+
+/** The names of a secret's fields around a write. An empty field counts as absent. */
+export interface FieldChange {
+  readonly removed: ReadonlySet<string>;
+  readonly remaining: ReadonlySet<string>;
+  /** The removed fields that an earlier mistake added, if this write corrects it. */
+  readonly mistaken?: ReadonlySet<string>;
+}
+
+export interface Objection {
+  /** See {@link SecretConsumers.describe}. */
+  readonly service: string;
+  readonly fields: readonly string[];
+  /** True if the service's owner may write the secret. No other team can block its writes. */
+  readonly isBlocking: boolean;
+}

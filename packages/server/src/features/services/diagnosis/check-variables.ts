@@ -1,0 +1,56 @@
+// Checks the variables that a service gets from KV secrets. Several secrets can supply one, so `check-needs.ts` cannot.
+import type { JsonObject } from '@lockstep/contract/json';
+import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
+import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
+import { listPaths, listSuppliers, toVariableName } from '@lockstep/service/delivery/variables';
+import { parseDefinition } from '@lockstep/service/parse-definition';
+import { ServiceError } from '@lockstep/service/service-error';
+import { readSecretData } from './check-needs.ts';
+import { openMount, type ServiceContext } from './context.ts';
+import { fail } from './step.ts';
+
+/** Returns a failed step for each secret that sets a reserved variable, and each variable in `require` that has no value. */
+export async function checkVariables(context: ServiceContext): Promise<readonly ServiceCheckStep[]> {
+  const { definition, variables } = parseDefinition(context.service.name, context.service.definition);
+  const steps: ServiceCheckStep[] = [];
+  const supplied = new Map<Mapping, ReadonlyMap<string, boolean>>();
+  await mapYielding(
+    variables.filter((one) => 'path' in one),
+    (mapping) => {
+      const data = findKvData(context, mapping.path);
+      if (data === undefined) return;
+      const fields = mapping.kind === 'field' ? [mapping.field] : Object.keys(data).filter((one) => data[one] !== null);
+      const toName = (field: string): string =>
+        mapping.kind === 'field' ? mapping.name : toVariableName(field, mapping.name);
+      supplied.set(mapping, new Map(fields.map((field) => [toName(field), data[field] !== ''])));
+      const reserved = fields.map(toName).find(isReservedVariable);
+      if (reserved === undefined) return;
+      const finding = fail(
+        `a field would set ${reserved}, which is reserved`,
+        'rename the field, or change the prefix',
+      );
+      steps.push({ kind: 'secret', subject: mapping.path, ...finding });
+    },
+  );
+  for (const name of definition.require ?? []) {
+    const suppliers = listSuppliers(variables, name);
+    // The last supplier that has the variable sets it. One that was not read may have it.
+    const last = suppliers.findLast((one) => supplied.get(one)?.has(name) ?? true);
+    if (last !== undefined && supplied.get(last)?.get(name) !== false) continue;
+    const subject = listPaths(last === undefined ? suppliers : [last]).at(-1) ?? name;
+    const finding = fail(`the required variable ${name} is missing or empty`, `set its field in ${subject}`);
+    steps.push({ kind: 'secret', subject, ...finding });
+  }
+  return steps;
+}
+
+function findKvData(context: ServiceContext, path: string): JsonObject | undefined {
+  const need = context.needs
+    .flatMap((one) => (one instanceof ServiceError ? [] : one))
+    .find((one) => one.path === path);
+  const call = need?.kind.startsWith('kv-') === true ? openMount(context, need.mount) : undefined;
+  const data = call && readSecretData(call, path.slice(call.mount.path.length));
+  return typeof data === 'string' ? undefined : data;
+}

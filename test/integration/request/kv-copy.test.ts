@@ -1,0 +1,134 @@
+import { afterAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, listPaths, setUpFleet } from '../containment/fleet.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { rule } from '../services/team.fixture.ts';
+
+const node = await startTestNode({ hasTls: true });
+afterAll(() => node.close());
+const [root, operator] = [new Session(node, node.rootToken), new Client({ node })];
+await setUpFleet(operator);
+const put = (name: string, key = name): Promise<unknown> => root.write(`secret/data/${name}`, { data: { key } });
+const listOpen = async (name: string): Promise<readonly string[]> =>
+  listPaths((await operator.readStatus(`entity:${name}`)).replace)
+    .flatMap((path) => path.split('secret/data/')[1] ?? [])
+    .sort();
+
+test('a move keeps versions, authors, settings and the rotation date, and audits each secret', async () => {
+  for (const key of ['one', 'two', 'three']) await put('old/deep/a', key);
+  await put('older');
+  await root.write('secret/destroy/old/deep/a', { versions: [2] });
+  await root.write('secret/metadata/old/deep/a', { rotation_period: '1h', custom_metadata: { a: 'b' } });
+  const before = await root.read('data', 'secret/metadata/old/deep/a');
+  expect(await root.writeFor('data.count', 'secret/move/old', { to: 'new/', recursive: true })).toBe('1');
+  const entries = node.audited
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line).request);
+  const implied = entries
+    .filter((one) => one?.headers?.['x-correlation-id'])
+    .map((one) => `${one.operation} ${one.path}`);
+  expect(implied).toEqual(
+    expect.arrayContaining([
+      'read secret/data/old/deep/a',
+      'create secret/data/new/deep/a',
+      'delete secret/metadata/old/deep/a',
+    ]),
+  );
+  expect(await root.read('data', 'secret/metadata/new/deep/a')).toEqual(before);
+  expect(await root.read('data.data.key', 'secret/data/new/deep/a?version=1')).toBe('one');
+  expect(await root.status('GET', 'secret/metadata/old/deep/a')).toBe(404);
+  expect(JSON.stringify(await root.read('data', 'sys/secret-rotations')).match(/\w+\/deep/g)).toEqual(['new/deep']);
+});
+
+test('a move needs each permission for each secret, and a refusal changes and names nothing', async () => {
+  for (const name of ['a', 'sub/hidden']) await put(`from/${name}`);
+  await root.send('DELETE', 'secret/data/from/a');
+  const needed = [
+    rule('secret/data/from/*', 'read'),
+    rule('secret/data/to/*', 'create'),
+    rule('secret/metadata/from/*', 'list'),
+    rule('secret/metadata/from/*', 'delete'),
+    rule('secret/undelete/from/a', 'update'),
+  ];
+  const restrictions = [
+    ...['data/from', 'data/to', 'metadata/to', 'move/from'].map((one) => rule(`secret/${one}/sub/hidden`, 'deny')),
+    rule('secret/metadata/from/sub/', 'deny'),
+    rule('secret/data/from/sub/hidden', 'read', 'denied_parameters = { version = [] }'),
+    rule('secret/data/from/sub/hidden', 'read', 'min_wrapping_ttl = "1m"'),
+  ];
+  const move = async (rules: readonly string[]): ReturnType<Session['call']> =>
+    (await root.grant('mover', rules.join(''))).call('POST', 'secret/move/from', { to: 'to', recursive: true });
+  for (const rules of [
+    ...needed.map((_, at) => needed.toSpliced(at, 1)),
+    ...restrictions.map((one) => [...needed, one]),
+  ]) {
+    const { status, body } = await move(rules);
+    expect(status, rules.join('')).toBe(403);
+    expect(JSON.stringify(body)).not.toContain('hidden');
+  }
+  await put('to/sub/hidden');
+  expect((await move(needed)).status).toBe(400);
+  await root.send('DELETE', 'secret/metadata/to/sub/hidden');
+  expect((await move(needed)).body).toMatchObject({ data: { count: 2 } });
+});
+
+test('refuses a bad target, and more than 256 secrets or 8 MiB', async () => {
+  await Promise.all(Array.from({ length: 256 }, (_, at) => put(`many/${at}`)));
+  for (const to of ['', 'a/../b', 'a/', 'many/0'])
+    expect(await root.status('POST', 'secret/move/many/0', { to })).toBe(400);
+  await root.write('secret/copy/many', { to: 'many/more', recursive: true });
+  await expect(root.write('secret/copy/many', { to: 'x', recursive: true })).rejects.toThrow('at most 256');
+  for (let version = 0; version < 9; version++) await put('large', 'x'.repeat(1_000_000));
+  await expect(root.write('secret/copy/large', { to: 'x' })).rejects.toThrow('at most 8388608 bytes');
+  await root.write('secret/destroy/large', { versions: [1] });
+  await root.write('secret/copy/large', { to: 'x' });
+});
+
+test("a copy counts toward a namespace's storage quota", async () => {
+  const tenant = await root.createTenant('small');
+  await tenant.write('sys/mounts/secret', { type: 'kv-v2' });
+  await tenant.write('secret/data/a', { data: { key: 'x'.repeat(800_000) } });
+  await root.write('sys/quotas/namespace/small', { max_storage_bytes: 1_200_000 });
+  expect(await tenant.status('POST', 'secret/copy/a', { to: 'b' })).toBe(429);
+  expect(await tenant.status('POST', 'secret/move/a', { to: 'b' })).toBe(200);
+});
+
+test('a write that races a move is never lost', async () => {
+  await put('race', 'first');
+  const keys = ['a', 'b', 'c', 'move', 'd', 'e', 'f'];
+  await Promise.all(
+    keys.map((key) => (key === 'move' ? root.write('secret/move/race', { to: 'raced' }) : put('race', key))),
+  );
+  const reads = ['race', 'raced'].flatMap((name) =>
+    keys.map((_, at) => root.read('data.data.key', `secret/data/${name}?version=${at + 1}`).catch(() => [])),
+  );
+  expect(new Set((await Promise.all(reads)).flat())).toEqual(new Set(keys.with(3, 'first')));
+});
+
+test("a thief's copy counts as a read, and a containment lists the secret's source and other copies", async () => {
+  await put('origin');
+  for (const to of ['stolen', 'sibling']) await root.write('secret/copy/origin', { to });
+  await (await operator.enroll('thief')).ask('secret/copy/stolen', { to: 'loot' });
+  await root.send('DELETE', 'secret/metadata/loot');
+  await operator.contain('entity:thief');
+  expect(await listOpen('thief')).toEqual(['origin', 'sibling', 'stolen']);
+});
+
+test('a containment follows later copies and moves until each has a new value or is dismissed', async () => {
+  await put('a');
+  await (await operator.enroll('reader')).ask('secret/data/a');
+  await operator.contain('entity:reader');
+  await root.write('secret/copy/a', { to: 'b' });
+  await root.write('secret/move/b', { to: 'c' });
+  expect(await listOpen('reader')).toEqual(['a', 'c']);
+  await root.write('secret/move/a', { to: 'd' });
+  await put('d');
+  expect(await listOpen('reader')).toEqual(['c']);
+  await put('c');
+  expect(await listOpen('reader')).toEqual([]);
+  await root.write('secret/rollback/c', { version: 1 });
+  expect(await listOpen('reader')).toEqual(['c']);
+  await root.write('sys/containment/dismiss', { principal: 'entity:reader', items: ['secret/c'] });
+  expect(await listOpen('reader')).toEqual([]);
+});

@@ -1,0 +1,119 @@
+import { afterAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { readCheck } from './diagnosis.fixture.ts';
+import { createTeam, job, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+const root = new Session(node, node.rootToken);
+await prepareNamespace(root);
+await createTeam(root, 'shop', rule('secret/data/*', 'read update') + rule('flat/*', 'read update'));
+await createTeam(root, 'readers', rule('secret/data/*', 'read'));
+const writeOnly = rule('secret/data/*', 'create update patch');
+const writer = await root.grant('writer', writeOnly + manageServices);
+const force = { force: true };
+
+async function declare(name: string, definition: object = {}): Promise<void> {
+  await root.write(`secret/data/${name}`, { data: { key: 'sesame', note: 'n' }, options: force });
+  await root.write(`sys/services/shop-${name}`, {
+    owner: 'shop',
+    runs_on: job,
+    env: { API: `secret/${name}` },
+    ...definition,
+  });
+}
+
+async function put(name: string, data: object, options: object = {}, session = writer): Promise<string> {
+  const { status, body } = await session.call('POST', `secret/data/${name}`, { data, options });
+  return `${status} ${JSON.stringify(body)}`.replaceAll('\\', '');
+}
+
+async function listFailures(name: string): Promise<string> {
+  const { steps } = await readCheck(root, `shop-${name}`);
+  return steps.flatMap(({ result, message }) => (result === 'failed' ? message : [])).join();
+}
+
+test.each([
+  ['whole', {}, 400],
+  ['required', { require: ['API_KEY'] }, 200],
+  ['plain', { env: {}, env_from: ['secret/plain'], require: ['key'] }, 200],
+  ['field', { env: { KEY: 'secret/field#key' } }, 200],
+  ['url', { env: { URL: { from: 'secret/url', template: '{{key}}{{note | default: "x"}}' } } }, 200],
+  [
+    'file',
+    {
+      env: {},
+      files: { a: { sources: { s: 'secret/file' }, template: '{{s["key"]}}{% if s.note %}{{s.note}}{% endif %}' } },
+    },
+    200,
+  ],
+])(
+  '%s: a typo is refused, fails the check when forced, and is undone by a rollback',
+  async (name, definition, withoutNote) => {
+    await declare(name, definition);
+    const refusal = await put(name, { kye: 'x', note: 'n' });
+    expect(refusal).toMatch(new RegExp(`^400.*field "key", which service "shop-${name}" requires`));
+    expect(refusal).not.toContain('sesame');
+    for (const key of ['', null])
+      expect(await writer.status('PATCH', `secret/data/${name}`, { data: { key } })).toBe(400);
+    expect(await listFailures(name)).toBe('');
+    expect(await put(name, { kye: 'x', note: 'n' }, force)).toMatch(/^200.*field "key"/);
+    expect(await put(name, { kye: 'y', note: 'n' })).toMatch(/^200/);
+    expect(await listFailures(name)).toMatch(/key/i);
+    await writer.write(`secret/rollback/${name}`, { version: 1 });
+    expect(await listFailures(name)).toBe('');
+    expect(await writer.status('POST', `secret/rollback/${name}`, { version: 2 })).toBe(400);
+    expect(await writer.status('PATCH', `secret/data/${name}`, { data: { note: null } })).toBe(withoutNote);
+  },
+);
+
+test('a deletion is allowed but does not end the check, and an error hides an unreadable service', async () => {
+  await declare('hidden');
+  await root.send('DELETE', 'secret/data/hidden');
+  expect(await put('hidden', { a: 1 }, {}, await root.grant('other', writeOnly))).toMatch(
+    /^400.*which a service requires/,
+  );
+});
+
+test('only a warning results if the owner cannot write the secret, or the mount has no versions', async () => {
+  await declare('shared', { owner: 'readers' });
+  expect(await put('shared', { note: 'n' })).toMatch(/^200.*field "key"/);
+  await root.write('flat/a', { key: 'a' });
+  await declare('flat', { env: { API: 'flat/a' } });
+  expect(await root.writeFor('warnings', 'flat/a', { kye: 'a' })).toContain('"key"');
+  expect(await listFailures('flat')).toContain('"key"');
+});
+
+test.each<[string, () => Promise<unknown>]>([
+  ['metadata', () => root.write('secret/metadata/metadata', { custom_metadata: { lockstep_field_check: 'off' } })],
+  ['deletion', () => root.send('DELETE', 'sys/services/shop-deletion')],
+  ['edit', () => declare('edit', { env: {} })],
+  ['require', () => declare('require', { require: [] })],
+])('the check ends by %s', async (name, change) => {
+  await declare(name);
+  await change();
+  expect(await put(name, { a: 1 })).toMatch(/^200(?!.*removes)/);
+});
+
+test('a check fails for a field that sets a reserved variable', async () => {
+  await declare('reserved', { env_from: ['secret/reserved'] });
+  await writer.send('PATCH', 'secret/data/reserved', { data: { LD_PRELOAD: 'a' } });
+  expect(await listFailures('reserved')).toContain('LD_PRELOAD');
+});
+
+test("a service's secret can be copied but not moved", async () => {
+  await declare('kept', { allow: { 'secret/data/direct': ['read'] } });
+  await put('direct', { a: 1 });
+  for (const name of ['kept', 'direct'])
+    await expect(root.write(`secret/move/${name}`, { to: 'new' })).rejects.toThrow(/shop-kept.* uses secret/);
+  await root.write('secret/copy/kept', { to: 'new' });
+});
+
+test('the check applies at the declared path, whichever mount is there', async () => {
+  await declare('remounted');
+  await root.write('sys/remount', { from: 'secret', to: 'other' });
+  await expect.poll(() => root.status('POST', 'other/data/remounted', { data: { key: 'a' } })).toBe(200);
+  await expect.poll(() => root.status('POST', 'sys/remount', { from: 'other', to: 'secret' })).toBe(200);
+  await expect.poll(() => put('remounted', { a: 1 })).toMatch(/^400/);
+});

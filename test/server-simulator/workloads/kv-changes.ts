@@ -1,0 +1,112 @@
+// Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A move
+// loses no write, and a containment lists the copies of a stolen secret.
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ServiceCheck } from '@lockstep/contract/service-reports';
+import type { SeededRandom } from '../../simulator/random.ts';
+import { startSequence } from '../access-oracle.ts';
+import { isAccepted, isDurable } from '../script.ts';
+import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
+import { Suspect } from '../suspect.ts';
+import type { Workload } from '../workload.ts';
+import { RequestFailure, type World } from '../world.ts';
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const objects = {
+      'sys/mounts/edited': { type: 'kv-v2' },
+      'sys/policies/acl/editors': allowTeam('edited/data/*'),
+      'sys/policies/acl/edit-only': { policy: 'path "edited/data/*" { capabilities = ["create", "update"] }' },
+      'identity/group/name/editors': { policies: ['editors'] },
+    };
+    for (const [path, data] of Object.entries(objects)) await world.write(path, data);
+    await enableJobs(world, 'edited-jobs');
+    const services: string[] = [];
+    return {
+      operations: {
+        undoTypo: (random, id) => {
+          services.push(`sys/services/edited-${id}`);
+          return undoTypo(world, random, id);
+        },
+        raceMove: (random, id) => raceMove(world, random, id),
+      },
+      finish: async () => {
+        await checkStolenCopies(world);
+        for (const path of [...services, 'sys/auth/edited-jobs', ...Object.keys(objects)]) await world.remove(path);
+      },
+    };
+  },
+};
+
+/** Returns a function that ends the step unless a condition holds. That is a violation unless a rollback or rewind explains it. */
+function startChecks(world: World): (holds: boolean, name: string) => void {
+  const sentMs = performance.now();
+  return (holds, name) => {
+    if (holds) return;
+    if (isDurable(world, { sentMs, receivedMs: Infinity }) && world.rewindsMs.every((ms) => ms < sentMs))
+      world.fail(`kv-change/${name}`, `since ${sentMs}`);
+    throw new RequestFailure(name);
+  };
+}
+
+async function undoTypo(world: World, random: SeededRandom, id: number): Promise<void> {
+  const { call, read, write } = world;
+  const [path, service] = [`edited/data/${id}`, `sys/services/edited-${id}`];
+  const [check, expect] = [startChecks(world), startSequence(world, 3_600)];
+  await write(path, { data: { key: 'good' } });
+  const needs = random.pick([
+    { env: { API: `edited/${id}` } },
+    { env: { KEY: `edited/${id}#key` } },
+    { env_from: [`edited/${id}`], require: ['key'] },
+  ]);
+  await write(service, { owner: 'editors', runs_on: toRunsOn('acme/edited@main', 'edited-jobs'), ...needs });
+  const writer = {
+    token: (await write('auth/token/create', { policies: ['edit-only'], ttl: '1h' })).auth.client_token,
+  };
+  const data = random.pick([{ kye: 'bad' }, { key: '' }]);
+  check(!isAccepted(await call('write', path, { data }, writer)), 'required-field');
+  await write(path, { data, options: { force: true } }, writer);
+  check(!(await read<ServiceCheck>(`${service}/check`)).data.ok, 'check');
+  await expect('kv-rollback', true, call('write', `edited/rollback/${id}`, { version: 1 }, writer));
+  check((await read<{ data: { key?: string } }>(path)).data.data.key === 'good', 'rollback');
+  await write(`edited/copy/${id}`, { to: `${id}-copy` });
+  await expect('kv-copy', false, call('write', `edited/copy/${id}`, { to: `${id}-loot` }, writer));
+  await world.remove(service);
+}
+
+async function raceMove(world: World, random: SeededRandom, id: number): Promise<void> {
+  const { call, write } = world;
+  const check = startChecks(world);
+  const paths = [`edited/data/from-${id}/a`, `edited/data/to-${id}/a`] as const;
+  const keys = ['first', 'second', 'third'];
+  await write(paths[0], { data: { key: keys[0] } });
+  await Promise.all([
+    ...keys.slice(1).map((key) => write(random.pick(paths), { data: { key } })),
+    call('write', `edited/move/from-${id}`, { to: `to-${id}`, recursive: true }).then(isAccepted),
+  ]);
+  const found: string[] = [];
+  for (const path of paths)
+    for (let version = 1; version <= keys.length; version++) {
+      const response = await call<{ data: { key: string } }>('read', path, { version });
+      if (isAccepted(response)) found.push(response.data.data.key);
+    }
+  check(found.sort().join() === keys.join(), 'lost-write');
+}
+
+async function checkStolenCopies(world: World): Promise<void> {
+  const { write } = world;
+  const [check, suspect] = [startChecks(world), new Suspect(world)];
+  await write('edited/data/stolen', { data: { key: 'stolen' } });
+  const { client_token: token, accessor } = (await write('auth/token/create', { policies: ['editors'] })).auth;
+  await write('edited/copy/stolen', { to: 'loot' }, { token });
+  suspect.reads.push(...['stolen', 'loot'].map((name) => ({ path: `edited/data/${name}`, sources: [accessor] })));
+  await suspect.contain('containment', accessor, { principal: accessor });
+  const status = await suspect.checkStatus([]);
+  await write('edited/move/loot', { to: 'later' });
+  const principal = status?.containment.id;
+  const { replace } = (await write<ContainmentStatus>('sys/containment/status', { principal, limit: 1_000 })).data;
+  check(
+    replace.items.some(({ path }) => path === 'edited/data/later'),
+    'unlisted-copy',
+  );
+  await write('sys/containment/release', { principal });
+}
