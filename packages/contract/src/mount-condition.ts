@@ -11,6 +11,7 @@ export const mountConditions = [
   'bundle-refresh-failed',
   'awaiting-standby',
   'ca-not-replicated',
+  'awaiting-review',
 ] as const;
 
 export type MountCondition = (typeof mountConditions)[number];

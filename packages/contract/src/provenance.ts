@@ -18,15 +18,26 @@ const linksPerSeriesMax = 3;
 /** The JWT claim for the result of `ClusterView.signProvenance`. */
 export const provenanceClaim = 'lockstep_provenance';
 
-const kindCodes = { entity: 'e', login: 'l', token: 't', 'secret-id': 's', certificate: 'c', service: 'v' } as const;
+const kindCodes = {
+  entity: 'e',
+  login: 'l',
+  token: 't',
+  'secret-id': 's',
+  certificate: 'c',
+  service: 'v',
+  'access-grant': 'g',
+} as const;
 export type PrincipalKind = keyof typeof kindCodes;
 
 /**
- * Returns the `Link.principal` for a name. Every name except an entity's ID and a service's name is hashed, because the peers of a workload
+ * Returns the `Link.principal` for a name. Every name except that of an entity, a service or an access grant is hashed, because the peers of a workload
  * can read the links of its SVID.
  */
 export function derivePrincipal(namespace: NamespaceId, kind: PrincipalKind, name: string): string {
-  const id = kind === 'entity' || kind === 'service' ? name : hash('sha256', name, 'base64url').slice(0, 16);
+  const id =
+    kind === 'entity' || kind === 'service' || kind === 'access-grant'
+      ? name
+      : hash('sha256', name, 'base64url').slice(0, 16);
   return `${encodeNamespaceId(namespace)}:${kindCodes[kind]}:${id}`;
 }
 

@@ -12,6 +12,7 @@ import { arnLengthMax, policyDocumentLengthMax, sessionSeconds, usernameLengthMa
 import { nameField } from './names.ts';
 import { findRole, getRootConfig } from './records.ts';
 import { generateName, normalizeName } from './usernames.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 export const credentialFields = {
   name: nameField,
@@ -33,7 +34,13 @@ export function issueSession(
   fields: FieldValues<typeof credentialFields>,
 ): Decision<AwssecretsFact> {
   const wantedSeconds = fields.ttl ?? (role.defaultStsTtlSeconds || sessionSeconds.default);
-  const seconds = Math.min(wantedSeconds, role.maxStsTtlSeconds || call.mount.maxLeaseTtlSeconds);
+  const grantedSeconds = capTtlByAccessGrants(call, Infinity);
+  if (grantedSeconds < sessionSeconds.min)
+    throw fieldError(
+      'ttl',
+      `must be at least 15m for STS, but the access grant expires in ${grantedSeconds}s; end it and request another`,
+    );
+  const seconds = Math.min(wantedSeconds, role.maxStsTtlSeconds || call.mount.maxLeaseTtlSeconds, grantedSeconds);
   if (seconds < sessionSeconds.min || seconds > sessionSeconds.max)
     throw fieldError(
       'ttl',

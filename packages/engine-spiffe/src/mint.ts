@@ -43,6 +43,7 @@ import { isMisdatedIssuer } from './retention.ts';
 import { findRole, roleNameFields } from './roles.ts';
 import { formatRootsPem, getSequence } from './trust-bundle.ts';
 import { type ParsedRole, parseWorkload, renderDnsNames, renderSpiffeId } from './workload-names.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 const commonFields = {
   ...roleNameFields,
@@ -118,7 +119,7 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
         ? `the role's ${roleField}`
         : "the mount's max_lease_ttl";
   const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
-  const expiresMs = roundDownToSecond(call.now) + 1000 * seconds;
+  const expiresMs = roundDownToSecond(call.now) + 1000 * capTtlByAccessGrants(call, seconds);
   requireExpiryOutsideStep(call, expiresMs);
   const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
   return { config, role, issuers, expiresMs, warnings, identity, links, logTimeMs: getLogTimeMs(call) };

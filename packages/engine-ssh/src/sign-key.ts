@@ -24,6 +24,7 @@ import { parsePublicKey, toSshPublicKey, type SshPublicKey } from './public-key.
 import { readRole } from './records.ts';
 import { resolveRoleForCaller } from './templates.ts';
 import { roleNameField, fromNameValuePairs } from './write-role.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 type StringMap = { readonly [name: string]: string };
 
@@ -114,7 +115,7 @@ function buildCertificateFields(
   if (!(type === 'user' ? role.allowsUserCertificates : role.allowsHostCertificates))
     throw new LockstepError('invalid-input', `cert_type '${type}' is not allowed by role`, { field: 'cert_type' });
   const now = Math.floor(call.now / 1_000);
-  const ttlSeconds = resolveTtl(call, role, request.ttl);
+  const ttlSeconds = capTtlByAccessGrants(call, resolveTtl(call, role, request.ttl));
   requireTtlOutsideStep(call, ttlSeconds);
   return {
     serial: call.random(8).readBigUInt64BE(),

@@ -47,6 +47,7 @@ import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
 import { reservationScenario } from './reservation-scenario.fixture.ts';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { accessGrantScenarioFacts } from './access-grant-scenario.fixture.ts';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -126,7 +127,9 @@ export class BackwardCompatibilityScenario {
     );
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordFacts({ facts: usesScenarioFacts });
-    await this.#recordFacts({ facts: [...containmentScenarioFacts, ...hostScenarioFacts] });
+    await this.#recordFacts({
+      facts: [...containmentScenarioFacts, ...hostScenarioFacts, ...accessGrantScenarioFacts],
+    });
     await this.#recordFacts({ facts: serviceScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),

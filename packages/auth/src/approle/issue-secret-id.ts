@@ -15,6 +15,7 @@ import type { SecretIdFieldValues } from './secret-id-fields.ts';
 import { readSecretId } from './secret-id-record.ts';
 import { getSecretIdLinks } from './credential-store.ts';
 import { deriveLoginPrincipal, stampSecretIdAccessor } from '../token/links.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
@@ -32,11 +33,12 @@ export function issueSecretId(
   if (salt === undefined) throw new LockstepError('internal', 'the mount has roles but no salt');
 
   const secretId = fields.secret_id ?? generateRandomId(call.random, generatedIdBytes);
-  const ttlSeconds = resolveLimit('ttl', {
+  const wantedSeconds = resolveLimit('ttl', {
     given: fields.ttl,
     max: role.secretIdTtlSeconds,
     roleField: 'secret_id_ttl',
   });
+  const ttlSeconds = capTtlByAccessGrants(call, wantedSeconds);
   requireTtlOutsideStep(call, ttlSeconds);
   const issued: IssuedSecretId = {
     uid: role.uid,

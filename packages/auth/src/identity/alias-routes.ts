@@ -129,7 +129,7 @@ function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFac
 
 function buildEntityFact(call: Call, id: string): IdentityFact {
   const name = `entity_${call.random(4).toString('hex')}`;
-  const defaults = { metadata: [], policies: [], mergedIds: [], aliasIds: [], isDisabled: false };
+  const defaults = { metadata: [], policies: [], mergedIds: [], accessGrantIds: [], aliasIds: [], isDisabled: false };
   return { type: 'entityStored', id, name, ...defaults, createdMs: call.now, updatedMs: call.now };
 }
 

@@ -34,6 +34,8 @@ import { applyHostFact } from './hosts/apply.ts';
 import { applyMfaFact } from './mfa/apply.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { applyProviderFact, removeSubject } from './provider/apply.ts';
+import { applyAccessGrantFact, isAccessGrantFact } from './access-grants/apply.ts';
+import { accessRulePrefix, listAccessRequestIds, openAccessRequestPrefix } from './access-grants/records.ts';
 
 type EntryTime = { readonly timeMs: number };
 
@@ -93,7 +95,7 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'oidcSubjectImported':
       return applyProviderFact(state, fact);
     default:
-      return applyMfaFact(state, fact);
+      return isAccessGrantFact(fact) ? applyAccessGrantFact(state, fact, at.timeMs) : applyMfaFact(state, fact);
   }
 }
 
@@ -109,7 +111,13 @@ function read<T>(
 function storeEntity(state: WritableState, stored: Entity): undefined {
   const before = read(state, entityStorageKey(stored.id), entityCodec);
   if (before !== undefined && before.name !== stored.name) state.delete(entityNameIndexKey(before.name));
-  state.put(entityStorageKey(stored.id), entityCodec.encode(stored));
+  state.put(
+    entityStorageKey(stored.id),
+    entityCodec.encode({ ...stored, accessGrantIds: before?.accessGrantIds ?? [] }),
+  );
+  // Enabling the entity again must not revive a request whose end the leader has not recorded yet.
+  if (stored.isDisabled)
+    for (const id of listAccessRequestIds(state, stored.id)) state.delete(openAccessRequestPrefix + id);
   state.put(entityNameIndexKey(stored.name), Buffer.from(stored.id));
 }
 
@@ -213,6 +221,7 @@ function removeGroup(state: WritableState, id: string): undefined {
   leaveAll(state, id);
   state.delete(groupNameIndexKey(before.name));
   state.delete(groupStorageKey(id));
+  if (state.get(accessRulePrefix + id) !== undefined) state.delete(accessRulePrefix + id);
 }
 
 function readGroupIds(state: WritableState, member: string): readonly string[] {

@@ -22,7 +22,15 @@ describe('writing a group by name', () => {
 it('finds the entities with policies, and examines a bounded number in each request', async () => {
   const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
   await tried.request('write', 'entity/name/plain');
-  const common = { metadata: [], mergedIds: [], aliasIds: [], isDisabled: false, createdMs: 1, updatedMs: 1 };
+  const common = {
+    metadata: [],
+    mergedIds: [],
+    accessGrantIds: [],
+    aliasIds: [],
+    isDisabled: false,
+    createdMs: 1,
+    updatedMs: 1,
+  };
   const facts = Array.from({ length: listResultsMax }, (_, index) =>
     identityFacts.encode({ type: 'entityStored', id: `${index}`, name: `${index}`, policies: ['a'], ...common }),
   );

@@ -29,6 +29,7 @@ import {
 import { formatEntity, formatGroup } from './replies.ts';
 import { findClient } from './provider/records.ts';
 import { edges } from './edges.ts';
+import { accessRequestPrefix } from './access-grants/records.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const lookupFields = {
@@ -73,7 +74,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
   },
   credentials: grantStore,
   plainAuditFields: plainOAuthFields,
-  timers: [...providerTimers, keyRotationTimer],
+  timers: [...providerTimers, keyRotationTimer, { prefix: accessRequestPrefix, class: 'exempt' }],
   vaultFields: [
     // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
     // path may select the record, because policies check only the path.
@@ -116,6 +117,8 @@ export const identity: Engine = defineEngine<IdentityFact>({
   ],
   apply: applyIdentityFact,
   due: async (call, key) => {
+    if (key.startsWith(accessRequestPrefix))
+      return { facts: [{ type: 'accessRequestRemoved', id: key.slice(accessRequestPrefix.length) }], reply: {} };
     if (providerTimers.some(({ prefix }) => key.startsWith(prefix))) return deleteExpiredRecord(call, key);
     return key.startsWith(pendingLoginPrefix) ? expirePendingLogin(key) : await rotateKeyIfDue(call, key);
   },

@@ -50,6 +50,7 @@ function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
     updatedMs: call.now,
     mergedIds: before?.mergedIds ?? [],
     aliasIds: before?.aliasIds ?? [],
+    accessGrantIds: [],
   };
   return {
     facts: [{ type: 'entityStored', ...entity }],

@@ -28,6 +28,8 @@ export interface Entity {
   /** Entities that were merged into this one. */
   readonly mergedIds: readonly string[];
   readonly aliasIds: readonly string[];
+  /** The entity's active access requests. Apply maintains the list, and ignores it in a fact. */
+  readonly accessGrantIds: readonly string[];
 }
 export const entityCodec: wire.MessageCodec<Entity> = wire.message({
   id: wire.text(1),
@@ -39,6 +41,7 @@ export const entityCodec: wire.MessageCodec<Entity> = wire.message({
   updatedMs: wire.uint(7),
   mergedIds: wire.repeatedText(8),
   aliasIds: wire.repeatedText(9),
+  accessGrantIds: wire.repeatedText(60),
 });
 
 export interface Removed {
@@ -631,6 +634,84 @@ export const groupsChangedCodec: wire.MessageCodec<GroupsChanged> = wire.message
   removed: wire.repeatedText(3),
 });
 
+export interface AccessRuleEntry {
+  readonly groupId: string;
+  /** Random. A group that is removed from the list and added again gets another one. */
+  readonly id: string;
+}
+export const accessRuleEntryCodec: wire.MessageCodec<AccessRuleEntry> = wire.message({
+  groupId: wire.text(1),
+  id: wire.text(2),
+});
+
+/** Who may become a temporary member of an internal group. */
+export interface AccessRule {
+  readonly groupId: string;
+  readonly requesters: readonly AccessRuleEntry[];
+  readonly approvers: readonly AccessRuleEntry[];
+  readonly emergency: readonly AccessRuleEntry[];
+  /** ID of the auth mount at which both parties must log in. */
+  readonly loginMount: string;
+  readonly maxTtlSeconds: number;
+}
+export const accessRuleCodec: wire.MessageCodec<AccessRule> = wire.message({
+  groupId: wire.text(1),
+  requesters: wire.repeatedEmbed(2, accessRuleEntryCodec),
+  approvers: wire.repeatedEmbed(3, accessRuleEntryCodec),
+  emergency: wire.repeatedEmbed(4, accessRuleEntryCodec),
+  loginMount: wire.text(5),
+  maxTtlSeconds: wire.uint(6),
+});
+
+/** A request for temporary membership. Its times are log times, or 0 until the event. */
+export interface AccessRequest {
+  readonly id: string;
+  readonly groupId: string;
+  readonly groupName: string;
+  readonly entityId: string;
+  readonly requesterName: string;
+  readonly reason: string;
+  readonly ttlSeconds: number;
+  readonly isEmergency: boolean;
+  /** The rule's entries that the requester satisfied. */
+  readonly entryIds: readonly string[];
+  /** Length of the requester's `merged_ids`. */
+  readonly mergedCount: number;
+  /** The links of both parties' tokens. */
+  readonly links: readonly Link[];
+  readonly createdMs: number;
+  readonly startedMs: number;
+  /** When a pending request lapses, or an active one expires. */
+  readonly expiresMs: number;
+  readonly endedMs: number;
+  readonly endReason: string;
+  /** Whoever approved or denied the request. The ID is empty for a token without an entity. */
+  readonly reviewerId: string;
+  readonly reviewerName: string;
+  readonly isDenied: boolean;
+}
+export const accessRequestCodec: wire.MessageCodec<AccessRequest> = wire.message({
+  id: wire.text(1),
+  groupId: wire.text(2),
+  groupName: wire.text(3),
+  entityId: wire.text(4),
+  requesterName: wire.text(5),
+  reason: wire.text(6),
+  ttlSeconds: wire.uint(7),
+  isEmergency: wire.bool(8),
+  entryIds: wire.repeatedText(9),
+  mergedCount: wire.uint(10),
+  links: wire.repeatedEmbed(11, linkCodec),
+  createdMs: wire.uint(12),
+  startedMs: wire.uint(13),
+  expiresMs: wire.uint(14),
+  endedMs: wire.uint(15),
+  endReason: wire.text(16),
+  reviewerId: wire.text(17),
+  reviewerName: wire.text(18),
+  isDenied: wire.bool(19),
+});
+
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
   | ({ readonly type: 'entityRemoved' } & Removed)
@@ -668,7 +749,11 @@ export type IdentityFact =
   | ({ readonly type: 'oidcGrantRemoved' } & Removed)
   | ({ readonly type: 'oidcIdTokensExpired' } & Removed)
   | ({ readonly type: 'oidcSubjectImported' } & OidcSubjectImported)
-  | ({ readonly type: 'groupsChanged' } & GroupsChanged);
+  | ({ readonly type: 'groupsChanged' } & GroupsChanged)
+  | ({ readonly type: 'accessRuleStored' } & AccessRule)
+  | ({ readonly type: 'accessRuleRemoved' } & Removed)
+  | ({ readonly type: 'accessRequestStored' } & AccessRequest)
+  | ({ readonly type: 'accessRequestRemoved' } & Removed);
 export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
@@ -707,6 +792,18 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   oidcIdTokensExpired: [35, removedCodec],
   oidcSubjectImported: [36, oidcSubjectImportedCodec],
   groupsChanged: [80, groupsChangedCodec],
+  accessRuleStored: [60, accessRuleCodec],
+  accessRuleRemoved: [61, removedCodec],
+  accessRequestStored: [62, accessRequestCodec],
+  accessRequestRemoved: [63, removedCodec],
+});
+
+/** The stored requests of one entity, oldest first. */
+export interface AccessRequestIds {
+  readonly ids: readonly string[];
+}
+export const accessRequestIdsCodec: wire.MessageCodec<AccessRequestIds> = wire.message({
+  ids: wire.repeatedText(1),
 });
 
 /** State record of the groups that a member belongs to directly. */

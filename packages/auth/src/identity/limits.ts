@@ -39,3 +39,5 @@ export const signingKeyVersionsMax = 32;
 export const jwksCacheSeconds = 30;
 /** Maximum length of an identity token, in characters. It fits the names of 2,048 groups. */
 export const signedTokenLengthMax = 262_144;
+/** How long a finished access request stays listed. The audit log has the older ones. */
+export const accessRequestRetentionMs: number = 30 * 86_400_000;

@@ -67,7 +67,7 @@ function buildNewEntityFacts(options: {
   const entity = { name: `entity_${random(8).toString('hex')}`, metadata: [], policies: [], isDisabled: false };
   const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isGroupAlias: false };
   return [
-    { type: 'entityStored', id: entityId, ...entity, ...times, mergedIds: [], aliasIds: [] },
+    { type: 'entityStored', id: entityId, ...entity, ...times, mergedIds: [], accessGrantIds: [], aliasIds: [] },
     { type: 'aliasStored', id: generateUuid(random), ...alias, ...times },
   ];
 }

@@ -85,6 +85,10 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
     case 'retirementsExpired':
     case 'retirementsRestored':
       return applyRetirementFact(state, fact, at);
+    case 'accessRequestIndexed':
+      for (const key of fact.removed) state.delete(key);
+      for (const key of fact.added) state.put(key, emptyValue);
+      return undefined;
     default:
       return fact satisfies never;
   }

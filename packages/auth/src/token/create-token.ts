@@ -28,6 +28,7 @@ import { handOverLinks, requireLinksWithinLimit } from '@lockstep/contract/prove
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { appendIdentityLinks, withLinks } from './links.ts';
 import { isBlocked } from './containment/blocks.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
@@ -324,7 +325,7 @@ function resolveTtl(call: Call, request: CreateRequest): EffectiveTtl {
   const ttl = calculateTtl(call.mount, {
     ttlSeconds: request.ttl,
     periodSeconds: request.period,
-    explicitMaxTtlSeconds: request.explicit_max_ttl,
+    explicitMaxTtlSeconds: capTtlByAccessGrants(call, request.explicit_max_ttl),
     ageSeconds: 0,
   });
   if (ttl.seconds === 0)

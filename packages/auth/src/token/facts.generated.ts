@@ -442,6 +442,17 @@ export const containmentArchivedCodec: wire.MessageCodec<ContainmentArchived> = 
   itemIds: wire.repeatedText(2),
 });
 
+/** Changes the index by which the leader finds the unfinished access requests of all namespaces. */
+export interface AccessRequestIndexed {
+  /** Storage keys. */
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+export const accessRequestIndexedCodec: wire.MessageCodec<AccessRequestIndexed> = wire.message({
+  added: wire.repeatedText(1),
+  removed: wire.repeatedText(2),
+});
+
 export type TokenFact =
   | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
@@ -463,7 +474,8 @@ export type TokenFact =
   | ({ readonly type: 'retirementsExpired' } & RetirementsExpired)
   | ({ readonly type: 'tokenCounted' } & TokenCounted)
   | ({ readonly type: 'retirementsRestored' } & RetirementsRestored)
-  | ({ readonly type: 'containmentArchived' } & ContainmentArchived);
+  | ({ readonly type: 'containmentArchived' } & ContainmentArchived)
+  | ({ readonly type: 'accessRequestIndexed' } & AccessRequestIndexed);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -486,6 +498,7 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenCounted: [19, tokenCountedCodec],
   retirementsRestored: [20, retirementsRestoredCodec],
   containmentArchived: [21, containmentArchivedCodec],
+  accessRequestIndexed: [60, accessRequestIndexedCodec],
 });
 
 export interface TokenRecord {

@@ -2,7 +2,7 @@ import type { AuthReply, Call, Expectation, LoginGrant, MountView } from '@locks
 import { isAddressInCidrs, toHostCidr } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { calculateTtl } from '@lockstep/contract/ttl';
+import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
 import { generateBatchTokenId, sealBatchToken } from './batch-token.ts';
 import { generateStampedToken } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
@@ -17,6 +17,7 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { requireLinksWithinLimit } from '@lockstep/contract/provenance';
 import { appendIdentityLinks, withLinks } from './links.ts';
+import { capTtlByLinks } from '@lockstep/contract/access-grant-links';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
@@ -55,7 +56,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
   const { tokenSettings } = login;
   requireAllowedAddress(login, options.address);
   const makesBatch = resolveTokenType(mount, tokenSettings) === 'batch';
-  const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
+  const ttl = resolveTtl(options);
   if (ttl.seconds === 0)
     throw new LockstepError('failed-precondition', "the mount's TTL limits leave the token with a TTL of zero");
   const draft = inheritLinks(options, {
@@ -103,6 +104,12 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
     warnings: ttl.warnings,
     issued,
   };
+}
+
+function resolveTtl({ login, mount, now, runtime }: LoginTokenOptions): EffectiveTtl {
+  const bounds = getTtlBounds(login);
+  const maxSeconds = capTtlByLinks(login.provenance, now + runtime.timeOffsetMs(), bounds.explicitMaxTtlSeconds);
+  return calculateTtl(mount, { ...bounds, explicitMaxTtlSeconds: maxSeconds, ageSeconds: 0 });
 }
 
 /** Adds the links of the presented credential, the alias and the entity. */

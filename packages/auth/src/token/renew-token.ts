@@ -11,6 +11,7 @@ import { hasPolicyRestrictions, resolveRolePolicies } from './role-policies.ts';
 import { readRole } from './roles.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
 import { calculateTtl } from '@lockstep/contract/ttl';
+import { capTtlByLinks } from '@lockstep/contract/access-grant-links';
 
 /**
  * Renews a token for `incrementSeconds`, its default TTL or its period. The renewal commits only if the token's record
@@ -30,7 +31,11 @@ export async function renewToken(
   const maxima = [bounds.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   const ttl = calculateTtl(mount, {
     ...bounds,
-    explicitMaxTtlSeconds: maxima.length === 0 ? 0 : Math.min(...maxima),
+    explicitMaxTtlSeconds: capTtlByLinks(
+      token.links,
+      token.createdMs + services.timeOffsetMs(),
+      maxima.length === 0 ? 0 : Math.min(...maxima),
+    ),
     ttlSeconds: renewal.incrementSeconds > 0 ? renewal.incrementSeconds : bounds.ttlSeconds,
     ageSeconds: Math.ceil((call.now - token.createdMs) / 1000),
   });

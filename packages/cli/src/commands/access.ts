@@ -20,6 +20,7 @@ import {
 import { addDefaultCommand, command, type CommandSession, type SessionFactory } from '../command.ts';
 import { createLocalError, runCheck } from '../failure.ts';
 import { replaceControlCharacters } from '../output.ts';
+import { buildRequestCommands } from '../access/request-commands.ts';
 
 interface ReportOptions extends LimitOption {
   readonly since?: string;
@@ -28,15 +29,18 @@ interface ReportOptions extends LimitOption {
 
 /** Builds the `lockstep access` command, which prints the reports of `sys/access`. */
 export function buildAccessCommand(connect: SessionFactory): Command {
-  const access = command('access', 'show who can use a secret, who did, and what is unused', [
+  const access = command('access', 'show who can use a secret and who did, or ask for temporary access', [
     'lockstep access secret/orders/stripe',
     'lockstep access mia',
     'lockstep access unused -since=90d',
+    'lockstep access request -reason="Repair order 4711" shop-production',
   ]);
-  return addDefaultCommand(access, show(connect))
+  addDefaultCommand(access, show(connect))
     .addCommand(unused(connect))
     .addCommand(tighten(connect))
     .addCommand(outdated(connect));
+  for (const one of buildRequestCommands(connect)) access.addCommand(one);
+  return access;
 }
 
 function show(connect: SessionFactory): Command {

@@ -48,6 +48,7 @@ const conditionDescriptions: { readonly [condition: string]: string } = {
   'bundle-refresh-failed': "the other trust domain's bundle can't be fetched",
   'awaiting-standby': 'rotations of keys or passwords wait for the standby region',
   'ca-not-replicated': 'the CA rotates without the standby region, and a promotion could lose its key',
+  'awaiting-review': 'someone took emergency access, and no approver has reviewed it',
 };
 
 /** Diagnoses the response of `sys/mount-conditions`, except for `diagnosedPaths` of the root namespace. */
@@ -66,12 +67,16 @@ function diagnoseConditions(data: JsonObject, diagnosedPaths: ReadonlySet<string
       const description = conditionDescriptions[formatValue(condition)] ?? formatValue(condition);
       return [createFinding(`${fullPath}: ${description}`, getConditionFix(formatValue(condition), fullPath))];
     });
-  const more = `${formatValue(omitted)} more CAs or federations need an operator`;
+  const more = `${formatValue(omitted)} more CAs, federations or emergencies need an operator`;
   return omitted === 0 ? findings : [...findings, createWarningFinding(more, 'fix those above, and run doctor again')];
 }
 
 function getConditionFix(condition: string, path: string): string {
   if (condition === 'awaiting-key') return getNextKeyFix(path.replace(/\/rotation$/, ''));
+  if (condition === 'awaiting-review') {
+    const namespace = path.slice(0, -'sys/access-requests'.length);
+    return `lockstep access requests${namespace && ` -namespace=${namespace}`}   (then approve or deny it)`;
+  }
   const isAboutStandby = condition === 'awaiting-standby' || condition === 'ca-not-replicated';
   return isAboutStandby ? 'lockstep region status' : `lockstep read ${path}`;
 }

@@ -73,6 +73,7 @@ const conditionTexts: { readonly [Condition in AccessCondition]: string } = {
   constraints: 'with constraints',
   login: 'after this login',
   'stale-token': 'until an older token ends',
+  'access-grant': 'until its temporary access ends',
   contained: 'if its containment is released',
 };
 

@@ -149,7 +149,7 @@ export async function decideLeafIssuance(
   return withServiceRetention(call, decision);
 }
 
-type LeafSubject = Pick<LeafRequest, 'names' | 'serialNumber' | 'userIds'>;
+type LeafSubject = Pick<LeafRequest, 'names' | 'links' | 'serialNumber' | 'userIds'>;
 
 /** Selects the issuer, and checks the names and the validity period against the role. It signs nothing. */
 export function validateLeafRequest(
@@ -160,7 +160,7 @@ export function validateLeafRequest(
 ): ReturnType<typeof checkSubject> & Pick<SignedLeaf, 'signer' | 'validity'> {
   const { role } = found.profile;
   const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
-  const requested = { ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
+  const requested = { links: request.links, ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
   return withRoleInErrors(found.name, () => ({
     signer,
     ...checkSubject(call, request, found),

@@ -10,6 +10,8 @@ import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../facts.generated.ts';
 import { readRotationConfig } from '../rotation/records.ts';
 import type { ValidityParams } from './issue-fields.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
+import type { Link } from '@lockstep/contract/provenance.generated';
 
 export interface Validity {
   readonly notBeforeMs: number;
@@ -34,10 +36,10 @@ export type ValidityContext = Pick<Call, 'now' | 'mount'>;
  * `leaf_not_after_behavior`.
  */
 export function computeLeafValidity(
-  call: ValidityContext & Pick<Call, 'state' | 'cluster' | 'clockStepMs'>,
+  call: ValidityContext & Pick<Call, 'state' | 'cluster' | 'clockStepMs' | 'caller'>,
   role: Role,
   issuer: ParsedIssuer,
-  requested: RequestedValidity,
+  requested: RequestedValidity & { readonly links?: readonly Link[] | undefined },
 ): Validity {
   if (issuer.certificate.notAfterMs <= call.now)
     throw new LockstepError(
@@ -61,9 +63,10 @@ export function computeLeafValidity(
   // If neither the request nor the role sets a lifetime, shorten the certificate to the issuer's expiry instead of
   // rejecting the request.
   const behavior = isExplicit ? getExpiryBehavior(call, issuer, desired.notAfterMs) : 'truncate';
-  const end = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
+  const allowed = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
     applyIssuerExpiry(desired.notAfterMs, issuer, behavior),
   );
+  const end = applyAccessGrants(call, allowed, requested.links);
   requireExpiryOutsideStep(call, Math.min(end.notAfterMs, issuer.certificate.notAfterMs));
   return checkValidityOrder({
     notBeforeMs: computeNotBefore(call, role, requested),
@@ -71,6 +74,18 @@ export function computeLeafValidity(
     warnings: [...desired.warnings, ...end.warnings],
     decidedMs: call.now,
   });
+}
+
+/** Shortens a certificate that would outlast an access grant among `links`, which default to the caller's. */
+export function applyAccessGrants<End extends Pick<Validity, 'notAfterMs' | 'warnings'>>(
+  call: Pick<Call, 'now' | 'cluster' | 'caller'>,
+  end: End,
+  links?: readonly Link[],
+): End {
+  const notAfterMs = floorToSecond(call.now) + 1000 * capTtlByAccessGrants(call, Infinity, links);
+  if (end.notAfterMs <= notAfterMs) return end;
+  const warning = `the validity was truncated to the access grant's expiry at ${formatIsoTime(notAfterMs)}`;
+  return { ...end, notAfterMs, warnings: [...end.warnings, warning] };
 }
 
 /** A rotating CA shortens a certificate instead of refusing it, so that a late rotation step does not stop issuance. */
@@ -128,11 +143,11 @@ export function computeRootValidity(
 
 /** Computes an intermediate CA's validity. As in Vault it may outlive its issuer by default, with a warning. */
 export function computeIntermediateValidity(
-  call: ValidityContext,
+  call: ValidityContext & Pick<Call, 'cluster' | 'caller'>,
   issuer: ParsedIssuer,
   values: ValidityParams & { readonly not_before_duration: number; readonly enforce_leaf_not_after_behavior: boolean },
 ): Validity {
-  const requested = computeRootValidity(call, values);
+  const requested = applyAccessGrants(call, computeRootValidity(call, values));
   const behavior = values.enforce_leaf_not_after_behavior ? issuer.record.leafNotAfterBehavior : 'permit';
   const end = applyIssuerExpiry(requested.notAfterMs, issuer, behavior);
   const validity = checkValidityOrder({ ...requested, ...end, warnings: [...requested.warnings, ...end.warnings] });

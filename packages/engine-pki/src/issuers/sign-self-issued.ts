@@ -17,6 +17,7 @@ import { certificateStorageKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 import { handOverLinks } from '@lockstep/contract/provenance';
 import { buildLinkExtensions } from '../certificates/links.ts';
+import { applyAccessGrants } from '../certificates/validity.ts';
 
 export type SignSelfIssuedParams = FieldValues<typeof signSelfIssuedFields>;
 export const signSelfIssuedFields = {
@@ -45,7 +46,8 @@ export async function signSelfIssued(
       'invalid-input',
       'the public key algorithm of the given certificate is not that of the issuer',
     );
-  const notAfterMs = Math.min(original.notAfterMs, issuer.certificate.notAfterMs);
+  const latestMs = Math.min(original.notAfterMs, issuer.certificate.notAfterMs);
+  const { notAfterMs } = applyAccessGrants(call, { notAfterMs: latestMs, warnings: [] });
   requireExpiryOutsideStep(call, notAfterMs);
   const serialBytes = generateSerial(call.random);
   const serial = serialBytes.toString('hex');

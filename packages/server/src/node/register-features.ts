@@ -1,4 +1,5 @@
 // The features of a node, one line for each folder. See docs/design/extend-the-server.md.
+export { accessGrantsFeature } from '../features/access-grants/feature.ts';
 export { auditFeature } from '../features/audit/feature.ts';
 export { capabilitiesFeature } from '../features/capabilities/feature.ts';
 export { cleanupFeature } from '../features/cleanup/feature.ts';

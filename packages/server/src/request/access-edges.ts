@@ -52,6 +52,8 @@ export interface AccessEdge {
   readonly request?: EdgeRequest;
   /** The ID of the group to which the request's sender must belong, unless it has `sudo`. */
   readonly ownerId?: string;
+  /** Set if the access rule at `path` allows the request to a group's members, who then need no policy. */
+  readonly accessRule?: { readonly path: string; readonly groupId: string };
   /** The entity of the resulting token, if the request determines it, or that of the host `to`. */
   readonly entityId?: string | undefined;
 }

@@ -43,15 +43,24 @@ import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isW
 import { hasDisabledSubject } from './service-tokens.ts';
 import { openSessionCookie } from './session-cookie.ts';
 import { hasSuspendedServiceLink } from './service-links.ts';
+import { isReadOperation } from '@lockstep/contract/operation';
+import { type AccessGrant, addGrantedGroups, hasEndedAccessGrant, listAccessGrants } from './access-grants.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
+/** The paths that change a service. It would keep the access that its author had only for a time. */
+const servicePaths = /^sys\/services\/[^/]+(?:\/confirm|\/rollback)?\/?$/;
 
 /** An authenticated caller: its token and its permissions. */
 export interface Principal extends Permissions {
-  readonly token: Token;
+  readonly token: Token & AccessGrantHolder;
   /** Preconditions that the token is still valid. The permissions need none, because their reads are tracked. */
   readonly expects: readonly TransactionExpectation[];
+}
+
+/** A token's permissions include the access grants of its entity only if they are listed here. */
+export interface AccessGrantHolder {
+  readonly accessGrants?: readonly AccessGrant[] | undefined;
 }
 
 /** What a token may do in one namespace. */
@@ -112,6 +121,26 @@ export function authenticateRequest(
       runtime.getRequestTime(now),
       (ms) => findValidToken(runtime, presented, ms, tokens) !== undefined,
     );
+  const standing = resolvePrincipal(runtime, request, scope, token);
+  const entity = standing?.identity?.entity;
+  if (entity === undefined || entity.accessGrantIds.length === 0) return standing;
+  if (!isReadOperation(request.operation) && servicePaths.test(request.path)) return standing;
+  // During a clock step, an access grant must be valid at both times.
+  const latestMs = now + runtime.getRequestTime(now).clockStepMs;
+  const accessGrants = listAccessGrants(runtime, getTokenNamespace(token), entity, latestMs);
+  const granted = resolvePrincipal(runtime, request, scope, { ...token, accessGrants });
+  const deadlines = accessGrants.map(
+    ({ expiresMs }) => ({ kind: 'before', timeMs: expiresMs - runtime.time.offsetMs }) as const,
+  );
+  return granted && { ...granted, expects: [...granted.expects, ...deadlines] };
+}
+
+function resolvePrincipal(
+  runtime: Authorizer,
+  request: ApiRequest,
+  scope: Scope,
+  token: Principal['token'],
+): Principal | undefined {
   const permissions =
     resolveOperatorPermissions(runtime, token, scope, request.path) ?? resolvePermissions(runtime, token, scope);
   runtime.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
@@ -158,6 +187,7 @@ export function findValidToken(
     : (openBatchToken(runtime.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs));
   if (token === undefined || !isNamespaceLive(runtime, getTokenNamespace(token))) return undefined;
   if (hasSuspendedServiceLink(runtime, token.links)) return undefined;
+  if (hasEndedAccessGrant(runtime, token.links, nowMs)) return undefined;
   const rollbackMs = runtime.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
     isAuthMethodDisabled(runtime, item) ||
@@ -215,13 +245,28 @@ function expectTokenValid(token: Token): readonly TransactionExpectation[] {
 /** The state from which permissions are resolved, and the cache of their ACLs. */
 export type PermissionSource = Pick<TokenVerifier, 'state' | 'acls'>;
 
+/** Like {@link resolvePermissions}, with the access grants that the token's entity has at the cluster time `nowMs`. */
+export function resolveCurrentPermissions(
+  runtime: TokenVerifier,
+  token: Token,
+  scope: Scope,
+  nowMs: number,
+): Permissions | undefined {
+  const standing = resolvePermissions(runtime, token, scope);
+  const entity = standing?.identity?.entity;
+  if (entity === undefined || entity.accessGrantIds.length === 0) return standing;
+  const latestMs = nowMs + runtime.getRequestTime(nowMs).clockStepMs;
+  const accessGrants = listAccessGrants(runtime, getTokenNamespace(token), entity, latestMs);
+  return resolvePermissions(runtime, { ...token, accessGrants }, scope);
+}
+
 /**
  * Resolves a token's permissions in `scope` from its policies and identity. Returns undefined if its entity is deleted or
  * disabled. Does not require that the token still exists.
  */
 export function resolvePermissions(
   runtime: PermissionSource,
-  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
+  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'> & AccessGrantHolder,
   scope: Scope,
 ): Permissions | undefined {
   const home = findScope(runtime, getTokenNamespace(token));
@@ -298,15 +343,20 @@ function withOldEntity(runtime: PermissionSource, baseAcl: Acl, entity: SourceVa
 function readTokenIdentity(
   runtime: PermissionSource,
   scope: Scope,
-  { entityId }: Pick<Token, 'entityId'>,
+  { entityId, accessGrants }: Pick<Token, 'entityId'> & AccessGrantHolder,
 ): VersionedIdentity | 'invalid-entity' | undefined {
   if (entityId === '') return undefined;
-  const identity = readIdentity(runtime, scope, entityId);
-  if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
+  const standing = readIdentity(runtime, scope, entityId);
+  if (standing === undefined || standing.entity.isDisabled) return 'invalid-entity';
+  const identity =
+    accessGrants === undefined
+      ? standing
+      : addGrantedGroups(runtime.state(scope.mounts.identity), standing, accessGrants);
+  const versions = readVersions(runtime, scope.mounts.identity, identity.keys);
   if (identity.isTruncated) denyExcessGroups();
   return {
     identity,
-    versions: readVersions(runtime, scope.mounts.identity, identity.keys),
+    versions: accessGrants === undefined ? versions : [...versions, ...accessGrants.map(({ id }) => id)],
     readAliasVersions: () =>
       readVersions(runtime, scope.mounts.identity, identity.entity.aliasIds.map(aliasStorageKey)),
   };

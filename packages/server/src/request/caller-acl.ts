@@ -37,7 +37,8 @@ export interface GrantIdentity extends Identity {
 /** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
   readonly identity: GrantIdentity;
-  readonly versions: readonly number[];
+  /** Ends with the IDs of the access grants, because one can expire without a write. */
+  readonly versions: readonly (number | string)[];
   /** Reads the versions of the aliases, which makes the request depend on them even if its ACL is cached. */
   readonly readAliasVersions: () => readonly number[];
 }

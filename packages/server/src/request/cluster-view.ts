@@ -68,7 +68,7 @@ export function createClusterView(
     signProvenance: (links, binding) => signLinks(runtime.state(clusterMounts.token), links, binding),
     getExternalKey: (reference) => getExternalKey(runtime, { scope, mount: mountId, signal }, reference),
     readProvenance: (claims) => verifyClaimLinks(runtime.state(clusterMounts.token), claims),
-    isContained: (links) => hasRefusedLink(runtime, links),
+    isContained: (links) => hasRefusedLink(runtime, links, now),
     listServiceLinks: (spiffeId) => listSpiffeIdLinks(runtime, scope.id, spiffeId),
     findSecretConsumers: (path) => findSecretConsumers(runtime, scope, path),
     hasChildNamespace: (name) =>

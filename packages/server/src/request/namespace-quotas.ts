@@ -9,7 +9,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { unauthenticatedRateMultiplier } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
-import { findValidToken, resolvePermissions } from './authenticate.ts';
+import { findValidToken, resolveCurrentPermissions } from './authenticate.ts';
 import type { Runtime } from './runtime.ts';
 import type { StateReader, TokenVerifier } from './runtime-interfaces.ts';
 import { type Scope, isWithin, listEnclosingTenants, listRateQuotas, readScope } from './scope.ts';
@@ -66,7 +66,7 @@ function findClientNamespace(
   const token = request.token === undefined ? undefined : findValidToken(runtime, request.token, nowMs);
   if (token === undefined || token.policies.includes(responseWrappingPolicyName)) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
-  const acl = resolvePermissions(runtime, token, scope)?.acl;
+  const acl = resolveCurrentPermissions(runtime, token, scope, nowMs)?.acl;
   const home = getTokenNamespace(token);
   return acl !== undefined && (home === scope.id || acl.grantsBelow('')) ? home : undefined;
 }

@@ -16,6 +16,7 @@ import { readServiceRecord } from '../apply/services/records.ts';
 import type { StateReader } from './runtime-interfaces.ts';
 import { isWithinOwnerRecord } from './owner-records.ts';
 import { findScope } from './scope.ts';
+import { type AccessGrantReader, hasEndedAccessGrant } from './access-grants.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
@@ -90,8 +91,9 @@ export function hasSuspendedServiceLink(runtime: Reader, links: readonly Link[])
   });
 }
 
-/** Reports whether a containment or retirement refuses a credential, directly or through a service. */
-export function hasRefusedLink(runtime: Reader, links: readonly Link[]): boolean {
+/** Reports whether a containment or retirement refuses a credential, directly or through a service, or its access grant has ended. */
+export function hasRefusedLink(runtime: AccessGrantReader, links: readonly Link[], nowMs: number): boolean {
+  if (hasEndedAccessGrant(runtime, links, nowMs)) return true;
   return isBlocked(runtime.state(clusterMounts.token), () => links) || hasSuspendedServiceLink(runtime, links);
 }
 

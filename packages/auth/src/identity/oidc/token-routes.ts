@@ -25,6 +25,7 @@ import {
   type PublishedKeyVersion,
 } from './signing-keys.ts';
 import { unknownTtl } from '@lockstep/contract/inventory';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 const route = createRouteFactory<IdentityFact>();
 
@@ -67,7 +68,8 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     throw new LockstepError('invalid-input', "the entity of the request's token belongs to another namespace", {
       hint: "use a role of the token's own namespace",
     });
-  requireTtlOutsideStep(call, role.ttlSeconds);
+  const ttlSeconds = capTtlByAccessGrants(call, role.ttlSeconds);
+  requireTtlOutsideStep(call, ttlSeconds);
   const seconds = Math.floor(call.now / 1000);
   const claims = {
     ...renderClaims(role.template, { identity: caller.identity, nowMs: call.now }),
@@ -75,7 +77,7 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     sub: caller.entityId,
     aud: role.clientId,
     iat: seconds,
-    exp: seconds + role.ttlSeconds,
+    exp: seconds + ttlSeconds,
     namespace: call.namespace.id,
   };
   const provenance = call.cluster.signProvenance(caller.provenance, { sub: claims.sub, exp: claims.exp });
@@ -83,7 +85,7 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })
     .sign(loadStoredPrivateKey(signing.pkcs8));
   return pinDefaultIssuer(call, {
-    reply: { data: { client_id: role.clientId, token, ttl: role.ttlSeconds } },
+    reply: { data: { client_id: role.clientId, token, ttl: ttlSeconds } },
   });
 }
 

@@ -12,6 +12,7 @@ import { getProviderUrls } from './discovery-routes.ts';
 import { generateCredential, generateRefreshToken, getFamily, hashCredential } from './grants.ts';
 import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError, refuseTokenRequest } from './oauth-reply.ts';
 import { renderScopeClaims, resolveSubject } from './subject.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 /** An authenticated client, with a provider and a signing key that allow it. */
 export interface TokenIssuer {
@@ -56,7 +57,8 @@ export async function issueTokens(
     accessExpiresMs,
     refreshTokenHash: refreshToken === undefined ? '' : hashCredential(refreshToken),
     familyHash: refreshToken === undefined ? '' : hashCredential(getFamily(refreshToken)),
-    idTokenExpiresMs: 1000 * (Math.floor(call.now / 1000) + client.idTokenTtlSeconds),
+    idTokenExpiresMs:
+      1000 * (Math.floor(call.now / 1000) + capTtlByAccessGrants(call, client.idTokenTtlSeconds, grant.links)),
   };
   const idToken = await signIdToken(call, issuer, updated, {
     ...rendered.claims,

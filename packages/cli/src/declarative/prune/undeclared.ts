@@ -42,6 +42,10 @@ const builtInCollections: ReadonlyMap<string, Loss> = new Map([
   ['identity/oidc/provider', noLoss],
   ['identity/oidc/role', noLoss],
   ['identity/oidc/scope', noLoss],
+  [
+    'sys/access-rules',
+    { loses: 'its open requests and the temporary access of their requesters', isIrreplaceable: false },
+  ],
   ['sys/events/webhooks', { loses: 'its secret and undelivered events', isIrreplaceable: true }],
   ['sys/policies/acl', { loses: 'the access that it gives to existing tokens', isIrreplaceable: false }],
   ['sys/policies/password', noLoss],

@@ -18,7 +18,7 @@ import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
-import { resolvePermissions, findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
+import { resolveCurrentPermissions, findValidToken, findValidTokenInField } from '../../request/authenticate.ts';
 import type { Authorizer, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
@@ -112,7 +112,12 @@ function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
       summary: 'Read the effective ACL of the calling token',
       fields: { wildcards: booleanField({ description: 'Also return the rules that contain +', default: false }) },
       handle: async (call, fields) => {
-        const acl = resolvePermissions(runtime, requireCallerToken(runtime, call), getCallScope(call))?.acl;
+        const acl = resolveCurrentPermissions(
+          runtime,
+          requireCallerToken(runtime, call),
+          getCallScope(call),
+          call.now,
+        )?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl, fields.wildcards) } };
@@ -150,7 +155,7 @@ async function buildCapabilitiesReply(
   const acls = new Map<NamespaceId, Acl | undefined>();
   const capabilities = (item: string): readonly string[] => {
     const { scope, path: relative } = descendByPath(runtime, from, item.replace(/^\/+/, ''));
-    const acl = acls.get(scope.id) ?? resolvePermissions(runtime, token, scope)?.acl;
+    const acl = acls.get(scope.id) ?? resolveCurrentPermissions(runtime, token, scope, call.now)?.acl;
     acls.set(scope.id, acl);
     return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(runtime, scope, relative));
   };

@@ -8,7 +8,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from '../../request/audit/denials.ts';
-import { type NamespaceGrant, resolvePermissions } from '../../request/authenticate.ts';
+import { type NamespaceGrant, resolveCurrentPermissions } from '../../request/authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from '../../request/scope.ts';
 import type { Authorizer, MountRouter } from '../../request/runtime-interfaces.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
@@ -29,7 +29,7 @@ export function explainDenial(runtime: Authorizer, id: string, call: Pick<Call, 
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
   const token = findTokenByAccessor(runtime.state(clusterMounts.token), home.id, denial.accessor, call.now);
-  const permissions = token === undefined ? undefined : resolvePermissions(runtime, token, scope);
+  const permissions = token === undefined ? undefined : resolveCurrentPermissions(runtime, token, scope, call.now);
   const isEntityInvalid = token !== undefined && permissions === undefined;
   const [own = { scope: home, policies: denial.policies, identity: undefined }, ...others] = permissions?.grants ?? [];
   const explanation = isWithin(scope, home.id)

@@ -9,7 +9,7 @@ import { buildRevocations } from './revocations.ts';
 
 interface RevocationScan<Owner> {
   /** Distinguishes the scans in reports of failures. */
-  readonly kind: 'contained' | 'retired';
+  readonly kind: 'contained' | 'retired' | 'temporary';
   readonly call: ScanCall;
   /** Returns the owners of a credential: the containments or retirements that require its revocation. */
   readonly match: (credential: Credential) => readonly Owner[];

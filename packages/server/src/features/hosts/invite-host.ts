@@ -157,6 +157,7 @@ function buildIdentity(
       policies: [],
       isDisabled: false,
       mergedIds: [],
+      accessGrantIds: [],
       aliasIds: [],
       ...times,
     },

@@ -21,7 +21,7 @@ import {
   requireAvailableScope,
 } from '../../request/scope.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
-import { findValidToken, resolvePermissions, type Permissions } from '../../request/authenticate.ts';
+import { findValidToken, resolveCurrentPermissions, type Permissions } from '../../request/authenticate.ts';
 import { groupLookupsPerNamespaceListMax } from '../../limits.ts';
 
 const route = createRouteFactory<NamespaceFact>();
@@ -59,7 +59,7 @@ export function locateInDescendant(runtime: TokenVerifier, call: Call, path: str
 /** Returns the permissions of the caller's token in `scope`, or undefined if the call has no token of this cluster. */
 export function resolveCallerPermissions(runtime: TokenVerifier, call: Call, scope: Scope): Permissions | undefined {
   const token = findCallerToken(runtime, call);
-  return token === undefined ? undefined : resolvePermissions(runtime, token, scope);
+  return token === undefined ? undefined : resolveCurrentPermissions(runtime, token, scope, call.now);
 }
 
 function findCallerToken(runtime: TokenVerifier, { presentedToken, now }: Call): Token | undefined {
@@ -76,7 +76,7 @@ async function listVisibleChildren(runtime: TokenVerifier, call: Call, token: To
     const child = id === undefined ? undefined : readNamespace(call.state, id);
     return child === undefined ? [] : [child];
   }
-  const permissions = resolvePermissions(runtime, token, scope);
+  const permissions = resolveCurrentPermissions(runtime, token, scope, call.now);
   if (permissions === undefined) return [];
   const granting = await listNamespacesWithCallerGroups(runtime, call, permissions);
   const grantingChildren = new Set(granting.map(({ id, ancestorIds }) => ancestorIds[depth] ?? id));

@@ -93,7 +93,7 @@ export async function recordPluginLease(
 /** Throws `denied` if the caller's token has ended, or derives from a contained principal. */
 export function requireValidCaller(runtime: Runtime, { expects, owner }: CallerTerms, now: TimeMs): void {
   const isAlive = runtime.withoutTracking(() => runtime.areExpectationsMet(expects, now));
-  if (!isAlive || hasRefusedLink(runtime, owner.links)) throw new LockstepError('denied', 'permission denied');
+  if (!isAlive || hasRefusedLink(runtime, owner.links, now)) throw new LockstepError('denied', 'permission denied');
 }
 
 function buildLeaseChanges(

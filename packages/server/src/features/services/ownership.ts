@@ -10,11 +10,16 @@ import type { DelegatedAccess, Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
-import type { Permissions, PermissionSource } from '../../request/authenticate.ts';
+import {
+  findValidToken,
+  type Permissions,
+  type PermissionSource,
+  resolvePermissions,
+} from '../../request/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { findGroupAcl, resolveTarget } from '../../request/owner-access.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
-import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { allowsPlace, findOwnerRecord, listOwnerRecords } from '../../request/owner-records.ts';
 
 /** Reports whether a caller is in a group of the namespace, directly or through other groups. */
@@ -108,8 +113,12 @@ export function listOwnerViolations(
   });
 }
 
+/** Returns the caller's permissions without its access grants. */
 function requirePermissions(runtime: TokenVerifier, call: Call): Permissions {
-  const permissions = resolveCallerPermissions(runtime, call, getCallScope(call));
+  if (call.caller?.provenance.some(isAccessGrantLink) === true)
+    throw new LockstepError('denied', 'temporary access cannot change a service; use the token of your own login');
+  const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
+  const permissions = token && resolvePermissions(runtime, token, getCallScope(call));
   if (permissions === undefined) throw new LockstepError('denied', 'only a token of this cluster can change a service');
   return permissions;
 }

@@ -18,7 +18,7 @@ type MountStateReader = Pick<StateReader, 'state'>;
 export function registerMountConditionGauge(registry: Registry, { sealController, runtime }: GaugeDependencies): void {
   const gauge: Gauge<'condition'> = new Gauge({
     name: 'lockstep_mount_conditions',
-    help: 'CA rotations and trust bundles that need an operator, in all namespaces; sys/mount-conditions lists them',
+    help: 'CA rotations, trust bundles and emergencies that need an operator, in all namespaces; sys/mount-conditions lists them',
     labelNames: ['condition'],
     registers: [registry],
     collect: () => {
@@ -33,7 +33,7 @@ export function createMountConditionsRoute(runtime: MountStateReader): Route<nev
   return createRouteFactory<never>().harmless({
     operation: 'read',
     path: 'mount-conditions',
-    summary: 'List the CA rotations and trust bundles that need an operator, in all namespaces',
+    summary: 'List the CA rotations, trust bundles and emergencies that need an operator, in all namespaces',
     fields: {},
     handle: async () => {
       const state = runtime.state(internalMountId);
@@ -51,6 +51,8 @@ function formatEntry(
   { mount: id, path, condition }: MountConditionEntry,
 ): readonly JsonObject[] {
   const scope = findScope(runtime, getMountNamespace(id));
+  if (scope?.mounts.identity === id && condition === 'awaiting-review')
+    return [{ path: `${scope.path}sys/${path}`, condition }];
   const mount = scope && findMountById(runtime.state(scope.mounts.system), id);
   if (scope === undefined || mount === undefined) return [];
   // A condition about the standby region applies to the whole mount.

@@ -33,6 +33,7 @@ import {
 import { chargeLoginQuota } from './login-quota.ts';
 import { confineServiceLogin } from './service-login.ts';
 import { getCallScope, type Scope } from '../scope.ts';
+import { hasEndedAccessGrant } from '../access-grants.ts';
 
 /** The result of a login, with the facts and preconditions that store it. */
 export interface LoginFacts {
@@ -99,6 +100,8 @@ function decideLogin(
       'permission denied',
       'the login derives from a contained principal, a removed host, or a service that has moved or was deleted',
     );
+  if (hasEndedAccessGrant(runtime, grant.provenance, now))
+    throw new LoginFailedError('denied', 'permission denied', 'the login derives from an access grant that has ended');
   const constraints = listLoginConstraints(runtime, call, changes);
   const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.

@@ -36,7 +36,8 @@ function getSubscribePath({ types }: Webhook): string {
 
 function resolveOwnerAcl(runtime: TokenVerifier, webhook: Webhook): Acl | undefined {
   const owner = { ...webhook, namespace: '', id: '', accessor: '' };
-  if (hasRefusedLink(runtime, getTokenLinks(owner))) return undefined;
+  // A delivery has no confirmed time, so an access grant counts as expired once the leader has recorded that.
+  if (hasRefusedLink(runtime, getTokenLinks(owner), 0)) return undefined;
   try {
     return resolvePermissions(runtime, owner, rootScope)?.acl;
   } catch (error) {

@@ -32,10 +32,11 @@ import {
 } from './subjects.ts';
 import { listPoliciesIn } from './policy-uses.ts';
 import { listSamplePaths } from './evaluate-use.ts';
+import { listOwnGroupIds } from './access-rules.ts';
 
 export type Actor = Pick<Candidate, 'subject' | 'role' | 'group'>;
 type Steps = readonly ChainStep[];
-/** The edges of one namespace's requests, by the policies that may allow them. */
+/** The edges of one namespace's requests, by the policies that may allow them, or the group that an access rule names. */
 type EdgesByPolicy = Map<string, TargetedEdge[]>;
 
 interface TargetedEdge {
@@ -159,7 +160,8 @@ async function* iterateRequests(context: ReportContext, index: ReadonlyMap<Names
     const scope = findScope(context.runtime, id);
     const access = scope && isWithin(scope, actor.subject.scope.id) && resolveCandidateAccess(context, actor, scope);
     if (!access) continue;
-    for (const key of access.grants.flatMap((grant) => grant.policies.map((name) => getPolicyKey(grant.scope, name))))
+    const keys = access.grants.flatMap((grant) => grant.policies.map((name) => getPolicyKey(grant.scope, name)));
+    for (const key of [...keys, ...listOwnGroupIds(access)])
       for (const entry of byPolicy.get(key) ?? []) {
         await context.pace();
         yield { ...entry, access };
@@ -198,7 +200,8 @@ async function indexEdges(
       if (!isWithin(node.scope, edge.from.scope.id)) crossing.push(entry);
       const byPolicy: EdgesByPolicy = index.get(edge.from.scope.id) ?? new Map();
       index.set(edge.from.scope.id, byPolicy);
-      for (const [key] of await listAllowingPolicies(context, edge)) {
+      const keys = edge.accessRule ? [edge.accessRule.groupId] : (await listAllowingPolicies(context, edge)).keys();
+      for (const key of keys) {
         if (++size > indexedRulesMax)
           throw new LockstepError('too-large', 'the policies allow too many requests to index');
         if (byPolicy.get(key)?.push(entry) === undefined) byPolicy.set(key, [entry]);

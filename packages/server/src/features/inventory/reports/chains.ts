@@ -48,6 +48,7 @@ const conditionTexts: { readonly [Condition in AccessCondition]: readonly string
   constraints: ["the rule's constraints allow the use"],
   login: ['it logs in with a role that the entity has used'],
   'stale-token': [],
+  'access-grant': ['its temporary access has not ended'],
   contained: ['the containment is released'],
 };
 
@@ -194,7 +195,7 @@ class ChainSearch {
       if (edge.from.scope.id !== goal.node.scope.id) this.#addNamespaces(goal, target, edge);
       const isConditional =
         !isCertain(goal) || (edge.condition !== undefined && edge.request.conditionPath === undefined);
-      const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action}`;
+      const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action} ${edge.accessRule?.groupId}`;
       if (isConditional && this.#searched.has(key)) continue;
       if (isConditional && !edge.request.fields) this.#searched.add(key);
       for (const senders of await listSenders(context, edge))

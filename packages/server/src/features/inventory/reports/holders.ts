@@ -26,6 +26,7 @@ import {
 } from './subjects.ts';
 import type { Grant } from '../grants.ts';
 import { candidatesMax } from './limits.ts';
+import { listAccessGrants } from '../../../request/access-grants.ts';
 
 /** A visible principal with one set of token policies. */
 export interface VisibleHolder extends Holder {
@@ -123,7 +124,7 @@ export async function readCandidates(context: ReportContext, scope: Scope): Prom
   const inherited = new Map<string, readonly string[]>([['', []]]);
   const add = (candidate: Candidate): void => {
     const { subject, group } = candidate;
-    const id = group?.id ?? subject.entityId;
+    const id = group?.id ?? subject.accessGrants?.[0]?.id ?? subject.entityId;
     const keys = inherited.get(id) ?? listInheritedPolicies(context, candidate, scope);
     inherited.set(id, keys);
     if (index.all.push(candidate) > candidatesMax)
@@ -152,7 +153,7 @@ export async function readCandidates(context: ReportContext, scope: Scope): Prom
 
 /** Lists the policies of a candidate's entity or group. Those of an ancestor can also come from groups of the namespaces below it. */
 function listInheritedPolicies(context: ReportContext, { subject, group }: Candidate, scope: Scope): readonly string[] {
-  if (group === undefined && subject.scope.id === scope.id)
+  if (group === undefined && subject.accessGrants === undefined && subject.scope.id === scope.id)
     return listIdentityPolicies(readIdentity(context.runtime, scope, subject.entityId)).map((name) =>
       getPolicyKey(scope, name),
     );
@@ -185,8 +186,16 @@ async function addIdentities(context: ReportContext, scope: Scope, add: (candida
     const [subject, node] = [{ scope, entityId, policies }, { kind: 'entity', scope, name: entityId } as const];
     add({ subject, role, node, conditions: ['login'], baseline: { scope, entityId, policies: [] } });
   };
-  for await (const { id } of iterateEntities(context, scope))
-    add({ subject: { scope, entityId: id, policies: [] }, node: { kind: 'entity', scope, name: id }, conditions: [] });
+  for await (const entity of iterateEntities(context, scope)) {
+    const [subject, node] = [
+      { scope, entityId: entity.id, policies: [] },
+      { kind: 'entity', scope, name: entity.id } as const,
+    ];
+    add({ subject, node, conditions: [] });
+    const accessGrants = listAccessGrants(context.runtime, scope.id, entity, context.call.now);
+    if (accessGrants.length > 0)
+      add({ subject: { ...subject, accessGrants }, node, conditions: ['access-grant'], baseline: subject });
+  }
   for (const [entityId, role] of await readHostLogins(context, scope)) addLogin(entityId, role, listRolePolicies(role));
   // A user or AppRole can have an entity before its first login.
   for (const role of (await readRoles(context, scope)).all)

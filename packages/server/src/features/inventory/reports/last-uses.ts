@@ -11,6 +11,8 @@ import { iterateDependents } from './dependents.ts';
 import { resolveCandidateAccess } from './holders.ts';
 import { listFittingTemplates } from './who-can.ts';
 import { createUseKeyLister, readUse } from '../uses/read-uses.ts';
+import { readPolicy } from '@lockstep/policy/read-policy';
+import { listRequestablePolicies } from './access-rules.ts';
 
 /** The last recorded use of each object. A key is the object's namespace followed by its API path. */
 export interface LastUses {
@@ -20,7 +22,7 @@ export interface LastUses {
   readonly possible: Set<string>;
   /** The policies that a caller or a live token has. */
   readonly held: Set<string>;
-  /** The objects on which a service or host depends. A secret ID's key is its accessor. */
+  /** The objects on which a service, host or access rule depends. A secret ID's key is its accessor. */
   readonly needed: Set<string>;
 }
 
@@ -33,6 +35,7 @@ export async function collectLastUses(context: ReportContext, scopes: readonly S
     await addCaller(context, found, caller, { keys: await listKeys(caller), marked });
   for (const scope of scopes) {
     await addDependencies(context, found, scope);
+    await addAccessRules(context, found, scope);
     for await (const { role, entityId, policies } of iterateTokens(context, scope)) {
       if (role !== undefined) markUsed(found, scope.path + role.path, call.now);
       markUsed(found, getEntityKey(scope, entityId), call.now);
@@ -62,6 +65,18 @@ async function addDependencies(context: ReportContext, { needed }: LastUses, sco
       const templates = access === undefined ? [] : listFittingTemplates(context, access, need);
       for (const { policy } of [...listDecidingRules(context, access, need), ...templates])
         needed.add(getPolicyKey(scope, policy));
+    }
+  }
+}
+
+/** An access rule needs the policies that it grants, and the objects that those name without a wildcard. */
+async function addAccessRules(context: ReportContext, { needed }: LastUses, scope: Scope): Promise<void> {
+  for (const name of await listRequestablePolicies(context, scope)) {
+    needed.add(getPolicyKey(scope, name));
+    for (const { pattern, capabilities } of readPolicy(context.runtime.state(scope.mounts.policy), name)?.rules ?? []) {
+      await context.pace();
+      const uses = [...capabilities].map((capability) => ({ scope, path: pattern.text, capability }));
+      for (const path of uses.flatMap((use) => listConsumedObjects(context, use))) needed.add(scope.path + path);
     }
   }
 }

@@ -44,6 +44,7 @@ import { isWithin, type Scope } from '../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
 import { isEntityContained } from '../holder.ts';
 import { type Actor, findObtainable } from './can-become.ts';
+import { listAccessGrants } from '../../../request/access-grants.ts';
 
 /** Reports what a principal can do, has done and holds, and who belongs to it. */
 export async function reportPrincipal(
@@ -104,18 +105,21 @@ async function describeAccess(
   logins: readonly TokenPolicies[],
 ): Promise<Pick<PrincipalReport, 'groups' | 'policies' | 'can'>> {
   const groups = new Map<string, PrincipalReport['groups']['items'][number]>();
-  const assignments = new Map<string, Assignment & { readonly isStale: boolean }>();
+  const assignments = new Map<string, Assignment & Record<'isStale' | 'isTemporary', boolean>>();
   for await (const holder of iterateOwnHolders(context, found, logins)) {
+    const isTemporary = holder.access.accessGrants !== undefined;
     for (const { scope, group, chain } of listMemberships(context, holder)) {
       const reference = referToGroup(context, scope, group);
-      if (reference !== null) groups.set(group.id, { group: reference, through: chain.slice(0, -1) });
+      if (reference === null || (isTemporary && groups.has(group.id))) continue;
+      if (isTemporary) context.notes.add(`The membership of ${group.name} is temporary. See lockstep access requests.`);
+      groups.set(group.id, { group: reference, through: chain.slice(0, -1) });
     }
     for (const assignment of listAssignments(context, holder)) {
       await context.pace();
       const { policy, role, groups: chain } = assignment.reported;
       const key = JSON.stringify([policy.namespace, policy.name, role?.path, chain.at(-1)?.path]);
       if (assignments.get(key)?.isStale !== false)
-        assignments.set(key, { ...assignment, isStale: holder.isStale === true });
+        assignments.set(key, { ...assignment, isStale: holder.isStale === true, isTemporary });
     }
   }
   const isContained = found.kind === 'entity' && isEntityContained(context.runtime, found.scope, found.id);
@@ -133,7 +137,11 @@ async function describeAccess(
     ])
       can.add({
         ...rule,
-        conditions: rule.conditions.concat(assignment.isStale ? 'stale-token' : [], isContained ? 'contained' : []),
+        conditions: rule.conditions.concat(
+          assignment.isStale ? 'stale-token' : [],
+          isContained ? 'contained' : [],
+          assignment.isTemporary ? 'access-grant' : [],
+        ),
       });
   }
   return { groups: sliceToPage([...groups.values()], context.range), policies: policies.toPage(), can: can.toPage() };
@@ -157,6 +165,8 @@ async function* iterateOwnHolders(
     acl,
     grants: [{ scope: home, acl, policies: [], identity: readIdentity(context.runtime, home, entityId) }],
   };
+  const entity = own.grants[0]?.identity?.entity;
+  const accessGrants = entity === undefined ? [] : listAccessGrants(context.runtime, home.id, entity, context.call.now);
   for (const { policies, ...rest } of logins)
     yield { ...rest, access: own, memberId: entityId, tokenPolicies: policies };
   for (const scope of memberId === '' ? [] : [home, ...(await listDescendants(context, home))]) {
@@ -166,6 +176,9 @@ async function* iterateOwnHolders(
         ? resolveGroupAccess(context, home, found.group, scope)
         : resolveAccess(context.current, { scope: home, entityId, policies: [] }, scope);
     yield { access: access ?? own, memberId, tokenPolicies: [] };
+    if (accessGrants.length === 0) continue;
+    const granted = resolveAccess(context.current, { scope: home, entityId, policies: [], accessGrants }, scope);
+    if (granted !== undefined) yield { access: granted, memberId, tokenPolicies: [] };
   }
 }
 
@@ -303,7 +316,10 @@ async function listMembers(
     const key = principal.namespace + principal.path;
     // A token that has the policy or group only through its entity adds nothing to the entity's row.
     const isOwn = principal.kind !== 'token' || (found.kind === 'policy' && holder.tokenPolicies.includes(found.name));
-    if (through !== undefined && isOwn && !members.has(key)) members.set(key, { principal, through });
+    if (through === undefined || !isOwn || members.has(key)) continue;
+    members.set(key, { principal, through });
+    if (holder.access.accessGrants !== undefined)
+      context.notes.add('Some members are temporary. See lockstep access requests.');
   }
   return sliceToPage([...members.values()], context.range);
 }

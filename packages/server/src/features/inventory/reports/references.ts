@@ -107,9 +107,10 @@ export function listMemberships(context: ReportContext, { access, memberId }: Ho
   for (const { scope, identity, groups = identity?.groups ?? [] } of access.grants) {
     const effective = new Set(groups.map(({ id }) => id));
     if (effective.size === 0) continue;
+    const granted = groups.filter(({ id }) => access.accessGrants?.some(({ groupId }) => groupId === id));
     // The loop also visits the entries that it adds.
     for (const [id, from] of reached)
-      for (const group of listDirectGroups(context.runtime.state(scope.mounts.identity), id)) {
+      for (const group of [...listDirectGroups(context.runtime.state(scope.mounts.identity), id), ...granted]) {
         if (reached.has(group.id) || !effective.has(group.id)) continue;
         const chain = [...(from?.chain ?? []), referToGroup(context, scope, group)].filter((one) => one !== null);
         reached.set(group.id, { scope, group, chain, isExternal: from?.isExternal ?? group.isExternal });

@@ -22,6 +22,7 @@ import { type Candidate, readCandidates, resolveCandidateAccess } from './holder
 import { listLoginTemplates } from './login-templates.ts';
 import { buildUserIdentity } from './role-templates.ts';
 import type { TemplateRule } from '@lockstep/policy/compile';
+import { listMemberCandidates, listOwnGroupIds } from './access-rules.ts';
 
 export type RequestEdge = AccessEdge & { readonly request: EdgeRequest };
 
@@ -37,6 +38,12 @@ export function findAllowedRequest(
   access: Access,
   edge: RequestEdge,
 ): AllowedRequest | undefined {
+  if (edge.accessRule !== undefined) {
+    const { path, groupId } = edge.accessRule;
+    if (!listOwnGroupIds(access).includes(groupId) || !context.visibility.showsPath(access.scope, path))
+      return undefined;
+    return { path: edge.from.name, conditions: [edge.condition ?? []].flat() };
+  }
   const wanted = parsePathPattern(edge.from.name);
   const folder = wanted.stem.slice(0, wanted.firstWildcardAt);
   const samples = (Number.isFinite(wanted.firstWildcardAt) ? access.grants : []).flatMap((layer) => {
@@ -178,6 +185,7 @@ export async function listSenders(
   edge: RequestEdge,
 ): Promise<readonly (readonly Candidate[])[]> {
   const { scope, name } = edge.from;
+  if (edge.accessRule !== undefined) return [await listMemberCandidates(context, scope, edge.accessRule.groupId)];
   const { byPolicy } = await readCandidates(context, scope);
   const wanted = parsePathPattern(scope.path + name);
   const groups: (readonly Candidate[])[] = [];

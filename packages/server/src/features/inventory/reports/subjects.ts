@@ -21,6 +21,7 @@ import { policyPrefix } from '@lockstep/policy/keys';
 import { combineNamespaceAcls, keepDenyRules } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import {
+  type AccessGrantHolder,
   type NamespaceGrant,
   type Permissions,
   type PermissionSource,
@@ -35,7 +36,7 @@ import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 type Scanner = Pick<EdgeContext, 'runtime' | 'pace'>;
 
 /** The inputs of a token's ACL. */
-export interface Subject {
+export interface Subject extends AccessGrantHolder {
   readonly scope: Scope;
   readonly entityId: string;
   readonly policies: readonly string[];
@@ -53,7 +54,7 @@ export interface Login {
 }
 
 /** The permissions of a subject or group in one namespace. */
-export interface Access extends Pick<Permissions, 'acl'> {
+export interface Access extends Pick<Permissions, 'acl'>, AccessGrantHolder {
   readonly scope: Scope;
   readonly tokenPolicies?: readonly string[];
   /** A group has no identity, so its grants list the groups. */
@@ -62,10 +63,12 @@ export interface Access extends Pick<Permissions, 'acl'> {
 
 /** Returns undefined if every request of the subject is denied, for example because its entity is disabled. */
 export function resolveAccess(source: PermissionSource, subject: Subject, scope: Scope): Access | undefined {
-  const { entityId, policies } = subject;
-  const token = { entityId, policies, namespace: encodeNamespaceId(subject.scope.id) };
+  const { entityId, policies, accessGrants } = subject;
+  const token = { entityId, policies, accessGrants, namespace: encodeNamespaceId(subject.scope.id) };
   const permissions = unlessDenied(() => resolvePermissions(source, token, scope));
-  return permissions && { scope, acl: permissions.acl, grants: permissions.grants, tokenPolicies: policies };
+  return (
+    permissions && { scope, acl: permissions.acl, grants: permissions.grants, tokenPolicies: policies, accessGrants }
+  );
 }
 
 /** Returns the permissions that result from membership in a group of the namespace `home`, without any other policy. */

@@ -30,6 +30,7 @@ import { findDerivationSource } from './derivation.ts';
 import { iterateDependents } from './dependents.ts';
 import { resolveCandidateAccess } from './holders.ts';
 import type { Access } from './subjects.ts';
+import { listRequestablePolicies } from './access-rules.ts';
 
 /** Proposes the smallest form of a policy that allows its recorded uses and the needs of services, and gives nobody new access. */
 export async function reportTightened(context: ReportContext, given: string): Promise<ReportBody<TightenReport>> {
@@ -51,7 +52,13 @@ export async function reportTightened(context: ReportContext, given: string): Pr
       'failed-precondition',
       `policy "${name}" is derived from the ${source.kind} "${source.name}"; remove unused paths from the service's definition instead`,
     );
-  const companions = await readCompanions(context, name);
+  const requestable = await listRequestablePolicies(context, scope);
+  if (requestable.has(name))
+    throw new LockstepError(
+      'failed-precondition',
+      `an access rule grants policy "${name}" for rare needs, which recorded uses do not show; review it by hand`,
+    );
+  const companions = await readCompanions(context, name, requestable);
   const { usage, callerCount } = await collectUsage(context, name);
   const unrecorded = listForwardedPaths(context, scope).map((path) => parsePathPattern(`${path}*`));
   const allowsSlashes = policy.templates.some((template) => template.allowsSlashes);
@@ -79,10 +86,14 @@ export async function reportTightened(context: ReportContext, given: string): Pr
   );
 }
 
-async function readCompanions(context: ReportContext, name: string): Promise<readonly CompiledPolicy[]> {
+async function readCompanions(
+  context: ReportContext,
+  name: string,
+  requestable: Iterable<string>,
+): Promise<readonly CompiledPolicy[]> {
   const companions: CompiledPolicy[] = [];
   let size = 0;
-  for (const other of await listCompanions(context, context.scope, name)) {
+  for (const other of new Set([...(await listCompanions(context, context.scope, name)), ...requestable])) {
     await context.pace();
     const policy = readPolicy(context.runtime.state(context.scope.mounts.policy), other);
     if (policy === undefined) continue;

@@ -67,7 +67,7 @@ export async function reportUnused(
 /** Omits what a service or host depends on. A note names the services whose policies have no use. */
 function isListed(context: ReportContext, { needed }: LastUses, scope: Scope, { path, key }: Candidate): boolean {
   if (!needed.has(scope.path + (key?.slice(path.length + 1) ?? path))) return true;
-  context.notes.add('This report omits what a declared service or a host depends on.');
+  context.notes.add('This report omits what a declared service, a host or an access rule depends on.');
   const prefix = `sys/policies/acl/${servicePolicyPrefix}`;
   if (!path.startsWith(prefix)) return false;
   context.notes.add(

@@ -5,7 +5,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import type { Acl } from '@lockstep/policy/acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { findValidToken, resolvePermissions } from '../../../request/authenticate.ts';
+import { findValidToken, resolveCurrentPermissions } from '../../../request/authenticate.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../request/scope.ts';
@@ -96,6 +96,6 @@ export class Visibility {
     if (listEnclosingTenants(scope).some((id) => readNamespace(namespaces, id)?.lock !== undefined)) return undefined;
     const { presentedToken, now } = this.#call;
     const token = presentedToken && findValidToken(this.#runtime, presentedToken, now);
-    return token && resolvePermissions(this.#runtime, token, scope)?.acl;
+    return token && resolveCurrentPermissions(this.#runtime, token, scope, now)?.acl;
   }
 }

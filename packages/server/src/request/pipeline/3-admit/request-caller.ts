@@ -12,9 +12,12 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import type { ApiRequest } from '../../api-request.ts';
-import { mayContain, type PermissionSource, type Principal } from '../../authenticate.ts';
+import { mayContain, type PermissionSource, type Principal, readIdentity } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
 import { getRoutingState, readScope, type Scope } from '../../scope.ts';
+import { createAccessGrantLink } from '@lockstep/contract/access-grant-links';
+import { prependLinks } from '@lockstep/contract/provenance';
+import { listUsedAccessGrants } from './used-access-grants.ts';
 
 /** The token of a request, and its permissions on the request's path. */
 export class RequestCaller implements Caller {
@@ -33,6 +36,8 @@ export class RequestCaller implements Caller {
   readonly #scope: Scope;
   readonly #principal: Principal;
   readonly #target: AclRequestPath;
+  /** The links of a caller that has access grants. */
+  readonly #grantedLinks: readonly Link[] | undefined;
 
   constructor(runtime: PermissionSource, principal: Principal, scope: Scope, target: AclRequestPath) {
     const { token, acl } = principal;
@@ -49,6 +54,9 @@ export class RequestCaller implements Caller {
     this.#scope = scope;
     this.#principal = principal;
     this.#target = target;
+    // A getter would run later, when the policies may no longer be those that admitted the request.
+    const used = token.accessGrants && listUsedAccessGrants(runtime, principal, scope, target);
+    this.#grantedLinks = used && prependLinks(used.map(createAccessGrantLink), getTokenLinks(token));
   }
 
   get hasSudo(): boolean {
@@ -71,11 +79,16 @@ export class RequestCaller implements Caller {
   }
 
   get provenance(): readonly Link[] {
-    return getTokenLinks(this.#principal.token);
+    return this.#grantedLinks ?? getTokenLinks(this.#principal.token);
   }
 
   get identity(): TemplateIdentity {
-    const { identity, token } = this.#principal;
+    const { token } = this.#principal;
+    // A claim or a certificate's name must not attest a temporary membership.
+    const identity =
+      token.accessGrants === undefined
+        ? this.#principal.identity
+        : readIdentity(this.#runtime, this.#scope, token.entityId);
     if (identity === undefined || this.isFromOtherNamespace) return emptyIdentity;
     const shared = toTemplateIdentity(identity);
     // Only a login's token has a mount. The metadata of any other token is whatever its creator chose.

@@ -33,6 +33,7 @@ import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
 import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
 import { listPresentedLinks, listPresentedSubjects } from './presented-links.ts';
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts extends LoginFacts {
@@ -160,13 +161,15 @@ export interface LeaseOwner extends Pick<Lease, 'tokenId' | 'maxExpiresMs' | 'li
   readonly path: string;
 }
 
-export function getLeaseOwner({ storedPath: path, token, caller }: AdmittedRequest): LeaseOwner {
+export function getLeaseOwner({ storedPath: path, token, caller, call }: AdmittedRequest): LeaseOwner {
   if (token === undefined) throw new Error(`${path} issued a lease without a caller token`);
+  // Cap the lease at the batch token's expiry time, because a batch token is not stored and cannot be revoked.
+  const tokenMs = isBatchToken(token) ? token.expiresMs : 0;
+  const grantedSeconds = capTtlByAccessGrants(call, 0);
   return {
     path,
     tokenId: isBatchToken(token) && token.parentId !== '' ? token.parentId : token.id,
-    // Cap the lease at the batch token's expiry time, because a batch token is not stored and cannot be revoked.
-    maxExpiresMs: isBatchToken(token) ? token.expiresMs : 0,
+    maxExpiresMs: grantedSeconds === 0 ? tokenMs : Math.min(tokenMs || Infinity, call.now + grantedSeconds * 1_000),
     links: caller?.provenance ?? [],
   };
 }

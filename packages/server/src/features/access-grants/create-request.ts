@@ -1,0 +1,109 @@
+import { listAccessRequestIds, readAccessRequest, readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import {
+  type AccessRequest,
+  accessRequestCodec,
+  type AccessRule,
+  type IdentityFact,
+} from '@lockstep/auth/identity/facts.generated';
+import { isMfaSatisfied } from '@lockstep/auth/identity/mfa/constraints';
+import { findGroupByName, type Identity } from '@lockstep/auth/identity/read-identity';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { formatGoDuration } from '@lockstep/contract/duration';
+import type { Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { addGrantedGroups } from '../../request/access-grants.ts';
+import { readMfaConstraints } from '../../request/login/mfa-constraints.ts';
+import { getCallScope, getTenantId } from '../../request/scope.ts';
+import { buildChange, openIndexPrefix } from './changes.ts';
+import { openPerEntityMax, openPerTenantMax, pendingMsMax, reasonLengthMax, storedPerEntityMax } from './limits.ts';
+import { createDenial, findLoginObstacle, listSatisfiedEntries, type Party } from './party.ts';
+import { formatRequest, isFinished, toCurrent } from './read-requests.ts';
+
+export const requestFields = refuseNulls({
+  group: textField({ description: 'Name of the group', required: true, max: 512 }),
+  reason: textField({ description: 'Why the access is needed', required: true, max: reasonLengthMax }),
+  ttl: durationField({
+    description: "Duration from the approval. The default is 1h, or the rule's max_ttl if that is less",
+  }),
+  emergency: booleanField({ description: 'Take the access at once, and have it reviewed later', default: false }),
+});
+
+export async function createRequest(
+  party: Party,
+  fields: FieldValues<typeof requestFields>,
+): Promise<Decision<IdentityFact>> {
+  const { call, token, identity } = party;
+  const { reason, emergency: isEmergency } = fields;
+  const group = findGroupByName(call.state, fields.group);
+  const rule = group && readAccessRule(call.state, group.id);
+  const entryIds = listSatisfiedEntries(party, isEmergency ? rule?.emergency : rule?.requesters);
+  if (identity === undefined || group === undefined || rule === undefined || entryIds.length === 0)
+    throw createDenial(
+      `no access rule lets you request "${fields.group}"${isEmergency ? ' in an emergency' : ''}; lockstep access requests lists the groups that you can request`,
+    );
+  const obstacle = findLoginObstacle(party, rule) ?? findMfaObstacle(party, identity, rule);
+  if (obstacle !== undefined) throw createDenial(obstacle);
+  // An approver reads the reason on a terminal or in a chat.
+  if (reason.trim() === '' || /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(reason))
+    throw fieldError('reason', 'must be one line of text, without control characters');
+  const ttlSeconds = fields.ttl ?? Math.min(3_600, rule.maxTtlSeconds);
+  if (ttlSeconds < 1 || ttlSeconds > rule.maxTtlSeconds)
+    throw fieldError('ttl', `must be between 1s and the rule's max_ttl, ${formatGoDuration(rule.maxTtlSeconds)}`);
+  const createdMs = getLogTimeMs(call);
+  const request: AccessRequest = {
+    ...accessRequestCodec.initial,
+    id: call.random(8).toString('hex'),
+    groupId: group.id,
+    groupName: group.name,
+    entityId: token.entityId,
+    requesterName: party.name,
+    reason,
+    ttlSeconds,
+    isEmergency,
+    entryIds,
+    mergedCount: identity.entity.mergedIds.length,
+    links: getTokenLinks(token),
+    createdMs,
+    startedMs: isEmergency ? createdMs : 0,
+    expiresMs: createdMs + (isEmergency ? ttlSeconds * 1_000 : pendingMsMax),
+  };
+  const change = buildChange(call, isEmergency ? 'emergency' : 'create', request);
+  const facts = [...(await makeRoom(party, isEmergency)), ...change.facts];
+  return { ...change, facts, reply: { data: formatRequest(party, request) } };
+}
+
+/** No login sees a temporary membership, so a login enforcement on the group would otherwise never apply. */
+function findMfaObstacle({ runtime, call, token }: Party, standing: Identity, rule: AccessRule): string | undefined {
+  const identity = addGrantedGroups(call.state, standing, [rule]);
+  const constraints = readMfaConstraints(runtime, getCallScope(call), { mountAccessor: '', mountType: '', identity });
+  return constraints.every((one) => isMfaSatisfied(one, token.satisfiedMfa))
+    ? undefined
+    : "your login did not pass the MFA that the group's members need; add the requesters to the login enforcement, and log in again";
+}
+
+/** Enforces the limits, and returns the fact that deletes the entity's oldest finished request if that is needed. */
+async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly IdentityFact[]> {
+  const { runtime, call, token } = party;
+  const stored = listAccessRequestIds(call.state, token.entityId).flatMap(
+    (id) => readAccessRequest(call.state, id) ?? [],
+  );
+  if (stored.filter((one) => toCurrent(party, one).endedMs === 0).length >= openPerEntityMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `you have ${openPerEntityMax} open access requests; end one with lockstep access end`,
+    );
+  const range = {
+    prefix: `${openIndexPrefix}${getTenantId(call.namespace)}/`,
+    limit: (isEmergency ? 2 : 1) * openPerTenantMax,
+  };
+  if ((await runtime.state(clusterMounts.token).keys(range)).length === range.limit)
+    throw new LockstepError('rate-limited', `${range.limit} access requests are open; ask an approver to end some`);
+  if (stored.length < storedPerEntityMax) return [];
+  const oldest = stored.find(isFinished);
+  if (oldest === undefined)
+    throw new LockstepError('failed-precondition', 'too many of your emergencies await a review; ask an approver');
+  return [{ type: 'accessRequestRemoved', id: oldest.id }];
+}

@@ -1,0 +1,50 @@
+// What the reports need to know about access rules. See docs/design/access-grants.md.
+import { groupMembersPrefix } from '@lockstep/auth/identity/keys';
+import { readGroup } from '@lockstep/auth/identity/read-identity';
+import { scanAccessRules } from '../../../request/access-rules.ts';
+import type { Scope } from '../../../request/scope.ts';
+import { listLineage, type ReportContext } from './context.ts';
+import { type Candidate, readCandidates } from './holders.ts';
+import { type Access, iterateRecords, resolveGroupAccess } from './subjects.ts';
+
+/** Returns the IDs of a principal's groups, if it belongs to the accessed namespace. Only then can it satisfy an access rule. */
+export function listOwnGroupIds({ scope, grants: [home] }: Access): readonly string[] {
+  return home?.scope.id === scope.id ? (home.groups ?? home.identity?.groups ?? []).map(({ id }) => id) : [];
+}
+
+/** Lists a group and its direct and inherited members. */
+export async function listMemberCandidates(
+  context: ReportContext,
+  scope: Scope,
+  groupId: string,
+): Promise<readonly Candidate[]> {
+  const mount = scope.mounts.identity;
+  const ids = new Set([groupId]);
+  // The loop also visits the entries that it adds.
+  for (const id of ids) {
+    await context.pace();
+    if (readGroup(context.runtime.state(mount), id) === undefined) continue;
+    for await (const member of iterateRecords(context, mount, groupMembersPrefix(id), (name) => name)) ids.add(member);
+  }
+  const { all } = await readCandidates(context, scope);
+  return all.filter(({ node, baseline }) => baseline === undefined && ids.has(node?.name ?? ''));
+}
+
+/** Lists the policies of a namespace that someone can gain through an access rule. They are needed even without a use. */
+export async function listRequestablePolicies(context: ReportContext, scope: Scope): Promise<ReadonlySet<string>> {
+  const found = new Set<string>();
+  for (const home of listLineage(context, scope)) {
+    const state = context.runtime.state(home.mounts.identity);
+    const listPolicies = (groupId: string): ReadonlySet<string> => {
+      const group = readGroup(state, groupId);
+      return new Set(group && resolveGroupAccess(context, home, group, scope)?.grants.at(-1)?.policies);
+    };
+    for await (const { rule } of scanAccessRules(state))
+      for (const { groupId } of [...rule.requesters, ...rule.emergency]) {
+        await context.pace();
+        const held = listPolicies(groupId);
+        for (const name of listPolicies(rule.groupId)) if (!held.has(name)) found.add(name);
+      }
+  }
+  return found;
+}

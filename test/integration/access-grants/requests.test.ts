@@ -1,0 +1,250 @@
+import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
+import type { AccessRequestList } from '@lockstep/contract/access-requests';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
+import { Client, listPaths, setUpFleet } from '../containment/fleet.fixture.ts';
+import { allow, createTeam, decide, requestsPath, type Team } from './team.fixture.ts';
+
+const node = await startTestNode();
+const root = new Client({ node });
+const list = (client: Client): Promise<AccessRequestList> => client.ask(`${requestsPath}?list=true`);
+const findGroupId = (name: string): Promise<string> => root.ask(`identity/group/name/${name}`, undefined, 'data.id');
+
+beforeAll(() => setUpFleet(root));
+afterAll(() => node.close());
+
+test('access lasts from the approval for its TTL, and each step is an event', async () => {
+  const { name, mia, lee, request, canRead } = await createTeam(root);
+  const events = await subscribeToEvents(node, 'access-request/*');
+  onTestFinished(events.close);
+  expect((await list(mia)).groups).toEqual([{ name, max_ttl: 3_600, can_request: true, emergency: true }]);
+  const id = await request();
+  node.advance(600_000);
+  expect(await canRead()).toBe(false);
+  expect((await list(lee)).requests).toMatchObject([{ id, state: 'pending', can_approve: true }]);
+  await decide(lee, id, 'approve');
+  await root.ask(`identity/entity/name/${name}-mia`, { metadata: { desk: '4' } });
+  expect(await canRead()).toBe(true);
+  expect(await mia.ask('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toContain(
+    'read',
+  );
+  expect(JSON.stringify(await root.ask(`identity/group/name/${name}`))).not.toContain(await mia.lookUp('entity_id'));
+  await expect(decide(lee, id, 'approve')).rejects.toThrow('needs no decision');
+  node.advance(300_000);
+  expect(await canRead()).toBe(false);
+  const metadata = { id, group: name, requester: `${name}-mia`, reason: 'repair' };
+  for (const action of ['create', 'approve', 'end'])
+    expect((await events.next()).data).toMatchObject({ event_type: `access-request/${action}`, event: { metadata } });
+});
+
+test('rejects invalid rules and requests', async () => {
+  const { name, lee, request, writeRule } = await createTeam(root);
+  for (const change of [{ approvers: [] }, { requesters: 'nobody' }, { auth_mount: 'token' }, { max_ttl: 0 }])
+    await expect(writeRule(change)).rejects.toThrow(Object.keys(change).join());
+  for (const change of [{ ttl: '2h' }, { ttl: 0 }, { reason: ' ' }, { reason: 'a\nb' }])
+    await expect(request(change)).rejects.toThrow(Object.keys(change).join());
+  for (const client of [lee, root, root.with({ token: '' })])
+    expect((await client.send(requestsPath, { group: name, reason: 'a' })).status).toBe(403);
+  await writeRule({ emergency: [] });
+  await expect(request({ emergency: true })).rejects.toThrow('no access rule');
+  await writeRule({ auth_mount: 'userpass' });
+  await expect(request()).rejects.toThrow('auth/userpass');
+});
+
+test('an entity has at most ten open requests, which others cannot see and which lapse after a day', async () => {
+  const [{ lee, request }, other] = [await createTeam(root), await createTeam(root)];
+  const id = await request();
+  await Promise.allSettled(Array.from({ length: 12 }, () => request()));
+  expect([(await list(lee)).total, (await list(other.lee)).total]).toEqual([10, 0]);
+  for (const action of ['approve', 'deny', 'end'])
+    await expect(decide(other.lee, id, action)).rejects.toThrow('does not exist');
+  node.advance(86_400_000);
+  await expect(decide(lee, id, 'approve')).rejects.toThrow('lapsed');
+  await request();
+});
+
+test('nobody approves her own request, also not through a derived token or a temporary membership', async () => {
+  const { name, mia, lee, request, writeRule } = await createTeam(root);
+  await root.ask('sys/policy/enroll', allow('auth/approle/role/*'));
+  for (const who of ['mia', 'lee']) await root.ask(`identity/entity/name/${name}-${who}`, { policies: 'enroll' });
+  const other = await createTeam(root);
+  await other.grant();
+  await writeRule({ approvers: [`${name}-mia`, `${name}-lee`, other.name] });
+  const id = await request();
+  const forgedLee = await mia.obtain('auth/approle/login', await mia.issueSecretId(`${name}-lee`));
+  for (const client of [mia, forgedLee]) await expect(decide(client, id, 'approve')).rejects.toThrow('your own');
+  await expect(decide(other.mia, id, 'approve')).rejects.toThrow('does not exist');
+  await expect(decide(root, id, 'approve')).rejects.toThrow('not an approver');
+  const forgedMia = await lee.obtain('auth/approle/login', await lee.issueSecretId(`${name}-mia`));
+  const forgedId = await forgedMia.ask(requestsPath, { group: name, reason: 'a' }, 'data.id');
+  await expect(decide(lee, forgedId, 'approve')).rejects.toThrow('your own');
+  await decide(lee, id, 'approve');
+});
+
+test('an emergency applies at once, and is a condition until an approver reviews it', async () => {
+  const { mia, lee, request, canRead } = await createTeam(root);
+  const readConditions = (): Promise<unknown> => root.ask('sys/mount-conditions', undefined, 'data.conditions');
+  const [first, second] = [await request({ emergency: true }), await request({ emergency: true })];
+  await decide(mia, first, 'end');
+  expect(await canRead()).toBe(true);
+  await decide(lee, second, 'deny');
+  await expect(decide(mia, first, 'approve')).rejects.toThrow('your own');
+  expect(await readConditions()).toEqual([{ path: requestsPath, condition: 'awaiting-review' }]);
+  await decide(lee, first, 'approve');
+  expect([await readConditions(), await canRead()]).toEqual([[], false]);
+});
+
+const endings: { readonly [cause: string]: (team: Team, id: string) => Promise<unknown> } = {
+  'the requester ends it': ({ mia }, id) => decide(mia, id, 'end'),
+  'the approver ends it': ({ lee }, id) => decide(lee, id, 'end'),
+  'the approver is contained': async ({ lee }) => root.block(await lee.lookUp('entity_id')),
+  'the requester is contained': async ({ mia }) => root.block(await mia.lookUp('entity_id')),
+  'the rule is deleted and written again': ({ name, writeRule }) =>
+    root.ask(`sys/access-rules/${name}`, 'DELETE').then(() => writeRule()),
+  'her group leaves the rule and returns': ({ writeRule }) => writeRule({ requesters: [] }).then(() => writeRule()),
+  'she leaves her group and returns': async ({ name, mia }) => {
+    for (const ids of [[], [await mia.lookUp('entity_id')]])
+      await root.ask(`identity/group/name/${name}-mia`, { member_entity_ids: ids });
+  },
+  'an entity is merged into hers': async ({ mia }) =>
+    root.ask('identity/entity/merge', {
+      to_entity_id: await mia.lookUp('entity_id'),
+      from_entity_ids: [await root.ask('identity/entity', {}, 'data.id')],
+    }),
+  'she is disabled and enabled': async ({ name }) => {
+    for (const disabled of [true, false]) await root.ask(`identity/entity/name/${name}-mia`, { disabled });
+  },
+};
+
+test.each(Object.entries(endings))('access and its tokens end at once if %s', async (_cause, end) => {
+  const team = await createTeam(root, 'auth/token/create-orphan');
+  const id = await team.grant();
+  const orphan = await team.mia.obtain('auth/token/create-orphan');
+  await team.writeRule({ max_ttl: '2h' });
+  expect([await team.canRead(), await orphan.works()]).toEqual([true, true]);
+  await end(team, id);
+  expect([await team.canRead(), await orphan.works()]).toEqual([false, false]);
+  expect(await root.ask(`${requestsPath}/${id}`, undefined, 'data.state')).toBe('ended');
+});
+
+test('parent groups, child namespaces and templates pass on the access and its end', async () => {
+  const { name, mia, grant } = await createTeam(root);
+  const child = root.with({ namespace: 'child/' });
+  await root.ask('sys/namespaces/child', {});
+  for (const client of [root, child]) {
+    await client.ask('sys/policy/orphans', allow('auth/token/create-orphan'));
+    await client.ask('identity/group/name/parent', {
+      policies: 'orphans',
+      member_group_ids: [await findGroupId(name)],
+    });
+  }
+  await root.ask(`auth/token/roles/${name}`, {});
+  await root.ask(
+    'sys/policy/own',
+    allow('auth/token/create', `auth/token/create/{{identity.groups.names.${name}.name}}`),
+  );
+  await root.ask(`identity/entity/name/${name}-mia`, { policies: 'own' });
+  const id = await grant();
+  const tokens = [
+    await mia.obtain('auth/token/create-orphan'),
+    await mia.with({ namespace: 'child/' }).obtain('auth/token/create-orphan', { policies: 'default' }),
+    await mia.obtain(`auth/token/create/${name}`),
+    await mia.obtain('auth/token/create'),
+  ];
+  const tryAll = (): Promise<boolean[]> => Promise.all(tokens.map((token) => token.works()));
+  expect(await tryAll()).not.toContain(false);
+  await decide(mia, id, 'end');
+  expect(await tryAll()).toEqual([false, false, false, true]);
+  expect((await mia.send(`auth/token/create/${name}`, {})).status).toBe(403);
+});
+
+test('the expiry ends a subscription, and invalidates an earlier read', async () => {
+  const { name, mia, grant } = await createTeam(root, 'sys/events/subscribe/*');
+  await grant();
+  const path = `secret/data/${name}`;
+  const events = await subscribeToEvents(node, '*', mia.token);
+  await root.ask(path, { data: { key: '2' } });
+  await events.next();
+  const holders = [{ token: mia.token, reads: { [path]: (await mia.send(path)).headers.etag ?? '' } }];
+  expect(await mia.ask('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [] }] });
+  node.advance(300_000);
+  expect(await mia.ask('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [path] }] });
+  await root.ask(path, { data: { key: '3' } });
+  await expect(events.next()).rejects.toThrow('ended');
+});
+
+test('a service write ignores the membership, the sudo and the needs of an access grant', async () => {
+  const { name, mia, grant } = await createTeam(root, 'sys/services/*', 'auth/token/create');
+  const service = { owner: name, runs_on: { hosts: 'web' }, env: { KEY: `secret/${name}#key` } };
+  const write = (client: Client, owner: string): Promise<unknown> =>
+    client.ask(`sys/services/${name}`, { ...service, owner });
+  await grant();
+  await expect(write(mia, name)).rejects.toThrow('permission denied');
+  await root.ask('sys/policy/deploy', { policy: 'path "sys/services/*" { capabilities = ["create"] }' });
+  await root.ask(`identity/group/name/${name}-mia`, { policies: 'deploy' });
+  await expect(write(mia, name)).rejects.toThrow('not a member');
+  await root.ask('sys/policy/deploy', allow('sys/services/*'));
+  await expect(write(mia, name)).rejects.toThrow('your token does not have');
+  await expect(write(await mia.obtain('auth/token/create', { policies: 'all' }), name)).rejects.toThrow(
+    'temporary access',
+  );
+  await write(root, name);
+});
+
+test("a request needs the MFA that is enforced on the group's members", async () => {
+  const { name, request } = await createTeam(root);
+  const method = await root.ask('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
+  await root.ask('identity/mfa/login-enforcement/production', {
+    mfa_method_ids: [method],
+    identity_group_ids: [await findGroupId(name)],
+  });
+  await expect(request()).rejects.toThrow('MFA');
+});
+
+describe('reports', () => {
+  test('show who could obtain an access grant, and who has one', async () => {
+    const { name, grant } = await createTeam(root);
+    const readPath = (): Promise<PathReport> => root.ask(`sys/access/path?path=secret/${name}`);
+    const readMia = (): Promise<PrincipalReport> =>
+      root.ask('sys/access/principal', { name: `${name}-mia`, kind: 'entity' });
+    const isMia = ({ principal }: Pick<PrincipalReport, 'principal'>): boolean =>
+      principal.kind === 'entity' && principal.name === `${name}-mia`;
+    const chain = { steps: [{ action: 'take emergency access to', to: { name } }] };
+    const { can, indirect } = await readPath();
+    expect([can.items.filter(isMia), indirect.items.filter(isMia)]).toMatchObject([[], [chain]]);
+    expect(indirect.items.map(({ principal }) => principal.name)).not.toContain(`${name}-lee`);
+    expect((await readMia()).can_become.items).toMatchObject([chain]);
+    await grant();
+    expect((await readPath()).can.items.filter(isMia)).toMatchObject([
+      { conditions: expect.arrayContaining(['access-grant']), rules: [{ groups: [{ name }] }] },
+    ]);
+    expect((await readMia()).can.items.find(({ policy }) => policy.name === name)?.conditions).toContain(
+      'access-grant',
+    );
+  });
+
+  test('do not advise removing what a rule needs', async () => {
+    const { name } = await createTeam(root);
+    const countUnused = async (): Promise<number> => {
+      const { policy, secret } = (await root.ask<UnusedReport>('sys/access/unused')).unused;
+      return [...policy.items, ...secret.items].filter(({ path }) => path.endsWith(name)).length;
+    };
+    expect(await countUnused()).toBe(0);
+    await expect(root.ask(`sys/access/tighten?policy=${name}`)).rejects.toThrow('access rule');
+    await root.ask(`sys/access-rules/${name}`, 'DELETE');
+    expect(await countUnused()).toBe(2);
+  });
+
+  test('a containment lists what was read under an ended access grant, and what was approved', async () => {
+    const { name, mia, lee, grant, canRead } = await createTeam(root);
+    const id = await grant();
+    await canRead();
+    await decide(mia, id, 'end');
+    const [requester, approver] = await Promise.all(
+      [mia, lee].map(async (one) => root.contain(await one.lookUp('entity_id'))),
+    );
+    expect(requester && listPaths(requester.replace)).toContain(`secret/data/${name}`);
+    expect(JSON.stringify(approver)).toContain(`${id}/approve`);
+  });
+});

@@ -1,0 +1,58 @@
+import type { ReportedAccessRequest } from '@lockstep/contract/access-requests';
+import type { JsonFields } from '../../support/cluster/test-node.ts';
+import type { Client } from '../containment/fleet.fixture.ts';
+
+export const requestsPath = 'sys/access-requests';
+
+export function allow(...paths: readonly string[]): JsonFields {
+  const rule = {
+    capabilities: ['create', 'read', 'update', 'delete', 'list', 'sudo', 'subscribe'],
+    subscribe_event_types: ['*'],
+  };
+  return { policy: JSON.stringify({ path: Object.fromEntries(paths.map((path) => [path, rule])) }) };
+}
+
+export const decide = (client: Client, id: string, action: string): Promise<ReportedAccessRequest> =>
+  client.ask(`${requestsPath}/${id}/${action}`, {});
+
+export interface Team {
+  /** The name of the granted group, its policy and its secret. `NAME-mia` and `NAME-lee` each name an entity and its group. */
+  readonly name: string;
+  /** The requester, who is also on call. */
+  readonly mia: Client;
+  /** The approver. */
+  readonly lee: Client;
+  readonly writeRule: (changes?: JsonFields) => Promise<unknown>;
+  readonly request: (fields?: JsonFields) => Promise<string>;
+  /** Requests and approves. */
+  readonly grant: (fields?: JsonFields) => Promise<string>;
+  readonly canRead: () => Promise<boolean>;
+}
+
+/** Needs the mounts of `setUpFleet`. The granted policy allows the team's secret and `paths`. */
+export async function createTeam(root: Client, ...paths: readonly string[]): Promise<Team> {
+  const name = `t${crypto.randomUUID().slice(0, 8)}`;
+  const enroll = async (person: string): Promise<Client> => {
+    const client = await root.enroll(person, 'default');
+    await root.ask(`identity/group/name/${person}`, { member_entity_ids: [await client.lookUp('entity_id')] });
+    return client;
+  };
+  const [mia, lee] = [await enroll(`${name}-mia`), await enroll(`${name}-lee`)];
+  await root.ask(`secret/data/${name}`, { data: { key: 'value' } });
+  await root.ask(`sys/policy/${name}`, allow(`secret/data/${name}`, ...paths));
+  await root.ask(`identity/group/name/${name}`, { policies: [name] });
+  const rule = { requesters: `${name}-mia`, emergency: `${name}-mia`, approvers: `${name}-lee`, auth_mount: 'approle' };
+  const writeRule: Team['writeRule'] = (changes) => root.ask(`sys/access-rules/${name}`, { ...rule, ...changes });
+  await writeRule();
+  const request: Team['request'] = (fields) =>
+    mia.ask(requestsPath, { group: name, reason: 'repair', ttl: '5m', ...fields }, 'data.id');
+  return {
+    name,
+    mia,
+    lee,
+    writeRule,
+    request,
+    grant: async (fields) => (await decide(lee, await request(fields), 'approve')).id,
+    canRead: async () => (await mia.send(`secret/data/${name}`)).status === 200,
+  };
+}
