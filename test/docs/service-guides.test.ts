@@ -39,6 +39,12 @@ test("a member can patch, delete, undelete and list the team's secrets", async (
   expect(output).toMatch(/^old$/m);
 });
 
+test('a member deploys and changes a secret that she cannot read', async () => {
+  await site.followAsAdministrator(readSections('deploy-without-reading', /^1\./));
+  expect(await site.follow(readSections('deploy-without-reading', /^2\./))).toContain('billing-invoices');
+  await site.run('lockstep service delete billing-invoices');
+});
+
 describe('a CI job', () => {
   const readJob = (file: string) =>
     parseYaml(listBlocks(readGuide('ci')).find((block) => block.file === file)?.text ?? '');

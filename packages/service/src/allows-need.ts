@@ -27,6 +27,14 @@ export function findNeedObstacle(
   return checks.every((check) => check.acl.allows(check.path, capability, given)) ? undefined : 'constrained';
 }
 
+/** Reports whether a `deny` rule applies to any spelling of a need's path. */
+export function deniesNeed(acl: Acl, target: AclRequestPath): boolean {
+  return (
+    listRequiredAclChecks(acl, target).some((check) => check.acl.findEffectiveRule(check.path)?.isDeny === true) ||
+    listEquivalentPathRules(acl, target).some(({ rule }) => rule.isDeny)
+  );
+}
+
 /** Reports whether a rule limits parameters or requires wrapping. A list of event types does not count. */
 export function hasConstraints(rule: Rule | undefined): boolean {
   if (rule?.constraints === undefined) return false;

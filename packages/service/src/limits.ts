@@ -46,3 +46,6 @@ export const nameReservationMs: number = 25 * 3_600_000;
 export const svidTtlSeconds = 3_600;
 /** Lifetime of a service's JWT-SVIDs, if the mount's `key_lifetime` allows it. */
 export const jwtSvidTtlSeconds = 300;
+
+/** Maximum number of policies in an owner record. Each write and check of a service compiles them. */
+export const ownerPoliciesMax = 32;

@@ -110,7 +110,7 @@ describe('who can', () => {
     ['sys/hosts/groups/other/invite', 'update', undefined],
     ['sys/services/*', 'update sudo', 'redefine shop-orders?'],
     ['sys/services/*', 'update', undefined],
-    ['sys/service-owners/shop', 'create update sudo', 'approve a place for shop-orders?'],
+    ['sys/service-owners/shop', 'create update sudo', 'assign policies?'],
     ['auth/approle/role/app/secret-id', 'update', 'create a secret ID for app?'],
     ['auth/approle/role/App/secret-id', 'update', 'create a secret ID for app?'],
     ['auth/+/role/AP*', 'update', 'create a secret ID for app?', 'allowed_parameters = { metadata = [] }'],

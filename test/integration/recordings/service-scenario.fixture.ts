@@ -33,7 +33,7 @@ const facts: readonly ServiceFact[] = [
 
 const ownerFacts: readonly ServiceFact[] = [
   ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
-    { type: 'ownerWritten', name, groupId: name, placesJson: '[{"hosts":"web"}]' },
+    { type: 'ownerWritten', name, groupId: name, placesJson: '[{"hosts":"web"}]', policies: [name] },
     { type: 'editsRetained', key: name, editsJson: '{"restrictions":{"ttl":60},"otherFields":[]}' },
   ]),
   { type: 'serviceWritten', name: 'kept', ...service, placeLinks: links, authorLinks: links, movedMs: 2 },

@@ -1,9 +1,10 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { PathReport } from '@lockstep/contract/access-reports';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
-import { createShopTenant, job, logInAsJob, rule } from './team.fixture.ts';
+import { createShopTenant, createTeam, job, logInAsJob, manageServices, rule } from './team.fixture.ts';
 
 let node: TestNode;
 let tenants = 0;
@@ -22,7 +23,7 @@ const refusal = `runs_on is not among the places of ${record}`;
 const listOwnerResults = async (team: Session) =>
   (await readCheck(team)).steps.filter(({ kind }) => kind === 'owner').map(({ result }) => result);
 
-test('a record needs sudo, an existing group and only runs_on', async () => {
+test('a record needs sudo, an existing group and only known keys', async () => {
   const { admin } = await createShop();
   const operator = await admin.grant('operator', rule('sys/service-owners/*', 'create read update delete'));
   await admin.write('sys/service-owners/Shop', { runs_on: [job] });
@@ -30,7 +31,7 @@ test('a record needs sudo, an existing group and only runs_on', async () => {
     403, 403,
   ]);
   for (const [body, message] of [
-    [{ runs_on: [], policies: ['a'] }, 'is not supported yet'],
+    [{ runs_on: [], policies: ['Root'] }, 'cannot include root'],
     [{ runs_on: [], run_on: [] }, 'is unknown'],
     [{}, 'runs_on'],
     [{ runs_on: [job, { hosts: '*b' }] }, 'runs_on.1.hosts must be'],
@@ -40,7 +41,7 @@ test('a record needs sudo, an existing group and only runs_on', async () => {
       text: expect.stringContaining(message),
     });
   expect((await admin.call('POST', `${record}s`, { runs_on: [] })).text).toContain('create the group');
-  expect(await operator.read('data', record)).toEqual({ runs_on: [job] });
+  expect(await operator.read('data', record)).toEqual({ runs_on: [job], policies: [] });
   expect(await new Session(node, node.rootToken).status('GET', record)).toBe(404);
 });
 
@@ -93,4 +94,68 @@ test('a member does not evade the record by naming another of her groups', async
   for (const owner of ['staff', 'twin', 'lab'])
     expect((await team.call('POST', path, { ...onHosts, owner })).text).toContain(refusal);
   await team.write('sys/services/lab-a', { ...onHosts, owner: 'lab' });
+});
+
+describe('a record with policies', () => {
+  const production = { ...inJob, env: { API: 'secret/prod/orders' } };
+  const secret = 'secret/data/prod/orders';
+
+  async function delegate(): ReturnType<typeof createShop> {
+    const { admin, team } = await createShop();
+    await admin.write(secret, { data: { key: 'one' } });
+    await admin.write('sys/policies/acl/production', { policy: rule('secret/data/prod/*', 'read') });
+    await admin.write(record, { runs_on: [job], policies: ['production'] });
+    return { admin, team };
+  }
+
+  test("gives a service what its members cannot read, and nothing of the group's own", async () => {
+    const { admin, team } = await delegate();
+    await team.write(path, production);
+    expect(await (await logInAsJob(admin, 'shop-orders')).read('data.data.key', secret)).toBe('one');
+    expect(await team.status('GET', secret)).toBe(403);
+    expect(await listOwnerResults(team)).toEqual(['ok']);
+    expect((await team.call('POST', path, { ...inJob, env: { A: 'flat/shop/a' } })).text).toContain(
+      `which the owner record ${record} does not have`,
+    );
+    expect((await team.call('POST', path, { ...production, ...onHosts })).text).toContain(refusal);
+  });
+
+  test('fails the check once it is narrowed, but stops no service', async () => {
+    const { admin, team } = await delegate();
+    await team.write(path, production);
+    await admin.write(record, { runs_on: [job], policies: ['other'] });
+    expect(await listOwnerResults(team)).toEqual(['failed']);
+    expect(await (await logInAsJob(admin, 'shop-orders')).status('GET', secret)).toBe(200);
+  });
+
+  test('does not help a member with a deny rule, or an outsider with sudo', async () => {
+    const { admin, team } = await delegate();
+    await admin.write('sys/policies/acl/shop', { policy: manageServices + rule('secret/data/prod/*', 'deny') });
+    expect((await team.call('POST', path, production)).text).toContain('which a policy of your token denies');
+    const outsider = await admin.grant('outsider', rule('sys/services/*', 'create update sudo'));
+    expect((await outsider.call('POST', path, production)).text).toContain('which your token does not have');
+  });
+
+  test('gives nothing to a later group of the same name', async () => {
+    const { admin } = await delegate();
+    await admin.send('DELETE', 'identity/group/name/shop');
+    const successor = await createTeam(admin, 'shop', manageServices);
+    expect((await successor.call('POST', path, production)).text).toContain('belongs to an earlier group');
+  });
+
+  test('shows each team that could declare a service for a secret', async () => {
+    const { admin } = await delegate();
+    for (const name of ['lab', 'other']) await createTeam(admin, name, rule(`sys/services/${name}-*`, 'create'));
+    await admin.write('sys/service-owners/lab', { runs_on: [job], policies: ['production'] });
+    const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
+    const groups = indirect.items.filter(({ principal }) => principal.kind === 'group');
+    expect(groups.map(({ principal }) => principal.name).sort()).toEqual(['lab', 'shop']);
+  });
+
+  test('keeps the needs of its services in unused and tighten', async () => {
+    const { admin, team } = await delegate();
+    await team.write(path, production);
+    expect(JSON.stringify(await admin.read('data.unused', 'sys/access/unused'))).not.toContain('production');
+    expect(await admin.read('data.policy', 'sys/access/tighten?policy=production')).toContain('secret/data/prod/');
+  });
 });

@@ -36,7 +36,7 @@ export const mutants: readonly ServerMutant[] = [
     invariant: 'escalation/lab-kv/hidden',
     workloads: ['attacker'],
     patches: [
-      { module: '/services/write-service.ts', from: 'requireCallerHasNeeds(runtime, call, name, needs);', to: '' },
+      { module: '/services/write-service.ts', from: 'requireCallerHasNeeds(runtime, call, service, needs);', to: '' },
     ],
   },
   {

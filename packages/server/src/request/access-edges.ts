@@ -10,7 +10,7 @@ import type { EdgeRequest } from '@lockstep/contract/engine-edges';
  *
  * - `entity`, `group`: `name` is the ID.
  * - `host`, `host-group`, `service`, `policy`: `name` is the name.
- * - `role`: `name` is the API path of a role, user or group of an auth method.
+ * - `role`: `name` is the API path of a role, user or group of an auth method, or of an owner record with policies.
  * - `path`: `name` is an API path. That of a mount ends in a slash.
  * - `request`: whoever may send a request to the API path `name`, which may have the wildcards of a policy.
  * - `secret-id`: `name` is the accessor.

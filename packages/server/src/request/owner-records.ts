@@ -44,6 +44,11 @@ export function listOwnerRecords(runtime: Reader, scope: Scope, owner: string): 
   return records;
 }
 
+/** Returns the records whose policies limit the needs of a group's services, in place of the group's own policies. */
+export function listDelegatingRecords(runtime: Reader, scope: Scope, owner: string): readonly OwnerRecord[] {
+  return listOwnerRecords(runtime, scope, owner).filter(({ policies }) => policies.length > 0);
+}
+
 /** The ID finds the record of a renamed group, and the name finds that of a group that was created again. */
 export function findOwnerRecord(
   runtime: Reader,

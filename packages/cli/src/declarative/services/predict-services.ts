@@ -7,7 +7,7 @@ import { findNeedObstacle } from '@lockstep/service/allows-need';
 import type { EnvironmentMount, ServiceEnvironment } from '@lockstep/service/environment';
 import { expandHostGroup } from '@lockstep/service/expand-host-group';
 import { expandService } from '@lockstep/service/expand-service';
-import { spiffeMount } from '@lockstep/service/names';
+import { getOwnerRecordPath, spiffeMount } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
@@ -94,7 +94,7 @@ function requireNeeds({ name, definition: { owner } }: ParsedService, needs: rea
       throw new ServiceError(
         name,
         keyPath,
-        `needs "${capability}" on "${apiPath}", which the owner "${owner}" ${lack}; grant it in a policy of that group`,
+        `needs "${capability}" on "${apiPath}", which the owner "${owner}" ${lack}; grant it in a policy of that group, or of its owner record if that has policies`,
       );
   }
 }
@@ -117,7 +117,7 @@ async function listPlannedMounts(
 }
 
 /**
- * Returns the ACL of a group and its ancestors, or undefined if only the server can evaluate it.
+ * Returns the ACL of a group's owner record, or else of the group and its ancestors, or undefined if only the server can evaluate it.
  *
  * @param changedGroups - The API paths of groups that may have become ancestors.
  */
@@ -141,8 +141,13 @@ async function predictGroupAcl(
       if (members.some((member) => member === groupName || member === id))
         groups.set(formatValue(other['name']).toLowerCase(), other);
     }
+  const records = await Promise.all([...groups.keys()].map((one) => read(getOwnerRecordPath(one))));
+  const delegating = records.find((record) => parseNames(record?.['policies']).length > 0);
+  if (delegating !== undefined && delegating !== records[0]) return undefined;
   const texts: string[] = [];
-  for (const policy of new Set([...groups.values()].flatMap(({ policies }) => parseNames(policies)))) {
+  for (const policy of new Set(
+    (delegating ? [delegating] : [...groups.values()]).flatMap(({ policies }) => parseNames(policies)),
+  )) {
     const { policy: text } = (await read(`sys/policies/acl/${policy}`)) ?? {};
     if (typeof text === 'string' && text !== '') texts.push(text);
   }

@@ -83,8 +83,8 @@ test('an owner record is applied between its group and its services, and is expo
   const { lockstep, succeed } = await openNamespace(file);
   expect(await lockstep('plan', file)).toMatchObject(unchanged);
   expect(parse((await succeed('export')).out).objects[path]).toEqual(record);
-  const unsupported = await lockstep('apply', { objects: { [path]: { ...record, policies: ['shop'] } } });
-  expect(unsupported).toMatchObject({ code: 1, err: expect.stringContaining('policies') });
+  const unsupported = await lockstep('apply', { objects: { [path]: { ...record, policy: ['shop'] } } });
+  expect(unsupported).toMatchObject({ code: 1, err: expect.stringContaining('policy') });
   file.services['shop-orders'].runs_on = { hosts: 'db' };
   const refused = await lockstep('apply', file);
   expect(refused.out + refused.err).toContain('is not among the places');
@@ -92,6 +92,16 @@ test('an owner record is applied between its group and its services, and is expo
   await succeed('apply', file);
   await succeed('apply', { objects: { [path]: { runs_on: [] } } });
   expect(parse((await succeed('export')).out).objects[path]).toEqual({ runs_on: [] });
+});
+
+test("one file can declare an owner record's policies and a service that needs them", async () => {
+  const [file, path] = [parse(example), 'sys/service-owners/shop'];
+  file.objects[path] = { runs_on: [{ hosts: 'web' }], policies: ['production'] };
+  file.policies.production = 'path "secret/data/prod/*" { capabilities = ["read"] }';
+  file.services = { 'shop-orders': { owner: 'shop', runs_on: { hosts: 'web' }, env: { A: 'secret/prod/a' } } };
+  const { lockstep, succeed } = await openNamespace(file);
+  expect(await lockstep('plan', file)).toMatchObject(unchanged);
+  expect(parse((await succeed('export')).out).objects[path]).toEqual(file.objects[path]);
 });
 
 describe('plan and apply', () => {

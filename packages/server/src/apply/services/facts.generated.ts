@@ -120,11 +120,14 @@ export interface OwnerRecord {
   readonly groupId: string;
   /** The allowed places, as a list of `ServicePlace` in JSON. A value may end with a wildcard. */
   readonly placesJson: string;
+  /** The policies that limit the needs of the services, sorted. If there are none, the group's own policies do. */
+  readonly policies: readonly string[];
 }
 export const ownerRecordCodec: wire.MessageCodec<OwnerRecord> = wire.message({
   name: wire.text(1),
   groupId: wire.text(2),
   placesJson: wire.text(3),
+  policies: wire.repeatedText(4),
 });
 
 export interface OwnerDeleted {

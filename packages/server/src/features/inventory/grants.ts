@@ -12,8 +12,12 @@ import { findTarget, readAsServer, type Requester } from '../../request/nested-r
 import type { ResolvedMount } from '../../request/resolution.ts';
 import type { EdgeContext } from '../../request/access-edges.ts';
 import { rootPolicyName } from '@lockstep/policy/built-in';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { getOwnerRecordPath } from '@lockstep/service/names';
+import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
+import { getScanState } from './credentials.ts';
 
-/** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. */
+/** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. An owner record counts as a configuration. */
 export interface Grant {
   /** The policies of a `config` apply to every login of the mount. A token from a `token-role` may have any subset. */
   readonly kind: 'role' | 'user' | 'group' | 'config' | 'token-role';
@@ -68,6 +72,19 @@ export async function* iterateGrants(runtime: EngineRunner, scope: Scope, call: 
         const grant = await readGrant(runtime, call, { ...source, mount }, name);
         if (grant !== undefined) yield grant;
       }
+  }
+  yield* iterateOwnerGrants(runtime, scope);
+}
+
+/** Yields the owner records with policies. A service's token can get any of their paths. */
+async function* iterateOwnerGrants(runtime: EngineRunner, scope: Scope): AsyncGenerator<Grant> {
+  const state = getScanState(runtime, scope.mounts.service);
+  for await (const key of scanKeys(state, ownerPrefix)) {
+    const { name = '', policies = [] } = readOwnerRecord(state, key.slice(ownerPrefix.length)) ?? {};
+    const path = getOwnerRecordPath(name);
+    const mount = resolveMount(runtime, scope, 'read', path)?.view;
+    if (mount !== undefined && policies.length > 0)
+      yield { kind: 'config', mount, name: '', path, policies, policyGlobs: [], addsDefault: false, data: {} };
   }
 }
 

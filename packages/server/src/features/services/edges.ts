@@ -6,7 +6,7 @@ import { parseDefinition } from '@lockstep/service/parse-definition';
 import { getNamedRolePath } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
-import { hostGroupPrefix, readHostGroup, servicePrefix } from '../../apply/services/records.ts';
+import { hostGroupPrefix, readHostGroup, readOwnerRecord, servicePrefix } from '../../apply/services/records.ts';
 import {
   type AccessEdge,
   type AccessNode,
@@ -31,7 +31,7 @@ import { getLoginMount } from '@lockstep/service/places';
 import { createMountFinder } from '../../request/mount-finder.ts';
 import { getPkiReportPath, reportCapabilities, spiffeReportPath } from '@lockstep/service/policy-rules';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
-import { listOwnerRecords } from '../../request/owner-records.ts';
+import { listDelegatingRecords, listOwnerRecords } from '../../request/owner-records.ts';
 import { isSuspended } from '../../request/service-links.ts';
 
 type Reader = Pick<StateReader, 'state'>;
@@ -55,14 +55,21 @@ export const serviceLoginEdges: EdgeSupplier = {
   },
 };
 
-/** Whoever can move a service, or approve its new place, can log in as the service. */
+/** Whoever can move a service, or approve its new place, can log in as the service. A new service can use the policies of its owner's record. */
 export const serviceWriteEdges: EdgeSupplier = {
   kinds: ['can-redefine'],
   *listTo(context, to) {
     const [reader, { scope, name }, kind] = [untrack(context), to, 'can-redefine' as const];
+    const [folder, inPlace] = [getOwnerRecordPath(''), 'controls a place in which the owner may run services'];
+    if (to.kind === 'role' && name.startsWith(folder)) {
+      const ownerId = readOwnerRecord(reader.state(scope.mounts.service), name.slice(folder.length))?.groupId ?? '';
+      const request = { kind, path: getServicePath('+'), action: 'declare a service under', mayCreate: true };
+      yield { ...buildRequestEdge({ ...request, condition: `it ${inPlace}` }, to), ownerId };
+    }
     const owner = to.kind === 'service' ? readService(reader, scope, name)?.definition.owner : undefined;
     if (owner === undefined) return;
-    const condition = "it has the service's needs, and controls a place in which the owner may run services";
+    const isDelegated = listDelegatingRecords(reader, scope, owner).length > 0;
+    const condition = isDelegated ? `it ${inPlace}` : `it has the service's needs, and ${inPlace}`;
     const ownerId = findGroupByName(reader.state(scope.mounts.identity), owner)?.id ?? '';
     yield { ...buildRequestEdge({ kind, path: getServicePath(name), action: 'redefine', condition }, to), ownerId };
     const approval = { kind, action: 'approve a place for', condition: 'the service is then moved to that place' };
@@ -124,14 +131,19 @@ function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredServ
   const { scope } = from;
   const group = findGroupByName(reader.state(scope.mounts.identity), service.definition.owner);
   const owner = group && ({ kind: 'group', scope, name: group.id } as const);
-  if (owner !== undefined) yield* [{ kind: 'depends-on', from, to: owner }, ...listOwnerEdges(owner, service)];
+  const records = listDelegatingRecords(reader, scope, service.definition.owner).map(
+    ({ name }): AccessNode => ({ kind: 'role', scope, name: getOwnerRecordPath(name) }),
+  );
+  const grantors = records.length > 0 ? records : [owner ?? []].flat();
+  if (owner !== undefined)
+    yield* [{ kind: 'depends-on', from, to: owner }, ...listOwnerEdges(owner, grantors, service)];
   for (const need of resolveNeeds(
     parseDefinition(service.name, service.definition),
     createMountFinder(reader, scope),
   )) {
     if (need instanceof ServiceError) continue;
     const { apiPath, capability } = need;
-    if (owner !== undefined) yield { ...buildDependency(owner, apiPath), capability };
+    for (const grantor of grantors) yield { ...buildDependency(grantor, apiPath), capability };
     // A service issues certificates from its own copy of the role.
     yield need.kind === 'certificate'
       ? buildDependency(from, getNamedRolePath(need))
@@ -141,9 +153,10 @@ function* iterateNeedEdges(reader: Reader, from: AccessNode, service: StoredServ
   }
 }
 
-/** Lists what an owner needs, besides the service's needs, to write the same definition again. */
+/** Lists what an owner and its records need, besides the service's needs, to write the same definition again. */
 function listOwnerEdges(
   owner: AccessNode,
+  grantors: readonly AccessNode[],
   { name, pkiMounts, definition, delivery }: StoredService,
 ): readonly AccessEdge[] {
   const mintsItself = delivery.spiffe !== null && !('hosts' in definition.runs_on);
@@ -154,7 +167,9 @@ function listOwnerEdges(
       capability,
     })),
     ...reports.flatMap((path) =>
-      reportCapabilities.map((capability) => ({ ...buildDependency(owner, path), capability })),
+      grantors.flatMap((one) =>
+        reportCapabilities.map((capability) => ({ ...buildDependency(one, path), capability })),
+      ),
     ),
   ];
 }

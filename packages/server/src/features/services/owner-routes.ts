@@ -3,9 +3,11 @@ import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { batchField, bodyField, type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
+import { batchField, bodyField, type FieldValues, listField, refuseNull, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
-import { ownerPlacesMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
+import { listPolicyNames, parsePolicyName } from '@lockstep/contract/policy-name';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import { ownerPlacesMax, ownerPoliciesMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { parseAllowedPlaces } from '@lockstep/service/places';
 import type { ServiceFact } from '../../apply/services/facts.generated.ts';
 import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
@@ -25,6 +27,13 @@ const { itemFields: _itemFields, ...placesField } = batchField({
 const writeFields = {
   name,
   runs_on: refuseNull({ ...placesField, isRequired: true }),
+  policies: listField({
+    description:
+      "The policies whose paths the group's services may use, even if its members may not. By default, the group's own policies",
+    grantsPolicies: 'names',
+    default: [],
+    max: ownerPoliciesMax,
+  }),
   body: bodyField({ description: 'The record. Any other key is an error' }),
 };
 
@@ -33,7 +42,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
     route.reviewed({
       operation: 'write',
       path,
-      summary: "Create or replace the record that limits where a group's services run",
+      summary: "Create or replace the record that limits the places and needs of a group's services",
       fields: writeFields,
       needsSudo: true,
       exists: (call, fields) => readOwnerRecord(call.state, fields.name) !== undefined,
@@ -59,7 +68,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
       handle: (call, fields) => {
         const record = readOwnerRecord(call.state, fields.name);
         if (record === undefined) throw new LockstepError('not-found', `owner record "${fields.name}" does not exist`);
-        return { reply: { data: { runs_on: JSON.parse(record.placesJson) } } };
+        return { reply: { data: { runs_on: JSON.parse(record.placesJson), policies: record.policies } } };
       },
     }),
     route.harmless({
@@ -77,15 +86,15 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
 function writeOwnerRecord(
   runtime: Pick<StateReader, 'state'>,
   call: Call,
-  { name: owner, runs_on: places, body }: FieldValues<typeof writeFields>,
+  { name: owner, runs_on: places, policies: named, body }: FieldValues<typeof writeFields>,
 ): Decision<ServiceFact> {
-  if ('policies' in body)
-    throw fieldError('policies', "is not supported yet; the group's own policies limit what its services may use");
-  const unknown = Object.keys(body).find((key) => key !== 'runs_on' && key !== 'name');
-  if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), 'is unknown; the only key is runs_on');
+  const policies = [...new Set(listPolicyNames(named).map((one) => parsePolicyName('policies', one)))].sort();
+  if (policies.includes(rootPolicyName)) throw fieldError('policies', 'cannot include root');
+  const unknown = Object.keys(body).find((key) => !['name', 'runs_on', 'policies'].includes(key));
+  if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), 'is unknown; the keys are runs_on and policies');
   const placesJson = JSON.stringify(parseAllowedPlaces(places));
   const group = findGroupByName(runtime.state(getCallScope(call).mounts.identity), owner);
   if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
-  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson };
+  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson, policies };
   return { facts: [{ type: 'ownerWritten', ...record }], reply: {} };
 }

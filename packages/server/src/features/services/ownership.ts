@@ -3,7 +3,7 @@ import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
-import { findNeedObstacle } from '@lockstep/service/allows-need';
+import { deniesNeed, findNeedObstacle } from '@lockstep/service/allows-need';
 import { recordedGroupsPerCallerMax } from '@lockstep/service/limits';
 import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
 import type { DelegatedAccess, Need } from '@lockstep/service/needs';
@@ -20,7 +20,7 @@ import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../
 import { findGroupAcl, resolveTarget } from '../../request/owner-access.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
-import { allowsPlace, findOwnerRecord, listOwnerRecords } from '../../request/owner-records.ts';
+import { allowsPlace, findOwnerRecord, listDelegatingRecords, listOwnerRecords } from '../../request/owner-records.ts';
 
 /** Reports whether a caller is in a group of the namespace, directly or through other groups. */
 export function isMemberOf(
@@ -76,15 +76,22 @@ export function requireAllowedPlace(runtime: Authorizer, call: Call, { name, def
   if (own[0] !== undefined && !own.some((record) => allowsPlace(record, place))) refuse(own[0]);
 }
 
-/** @throws {ServiceError} `denied` unless the caller has each need. */
+/** @throws {ServiceError} `denied` unless the caller has each need. Under a record with policies, a member must only have no `deny` for it. */
 export function requireCallerHasNeeds(
   runtime: Authorizer,
   call: Call,
-  service: string,
+  { name: service, definition: { owner } }: ParsedService,
   needs: readonly DelegatedAccess[],
 ): void {
   const scope = getCallScope(call);
-  const { acl, grants } = requirePermissions(runtime, call);
+  const permissions = requirePermissions(runtime, call);
+  const { acl, grants } = permissions;
+  if (listDelegatingRecords(runtime, scope, owner).length > 0 && isMemberOf(runtime, scope, permissions, owner)) {
+    const denied = needs.find((need) => deniesNeed(acl, resolveTarget(runtime, scope, need)));
+    if (denied === undefined) return;
+    const rule = `needs "${denied.apiPath}", which a policy of your token denies; ask another member to write the service`;
+    throw new ServiceError(service, denied.keyPath, rule, 'denied');
+  }
   // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
   const layers = grants.map((grant) =>
     combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path),
@@ -98,18 +105,21 @@ export function requireCallerHasNeeds(
   }
 }
 
-/** Returns an error for each need that the group `owner` lacks, or one error if there is no such group. */
+/** Returns an error for each need that the group `owner` may not pass on, or one error if there is no such group. */
 export function listOwnerViolations(
   runtime: MountRouter & PermissionSource,
   scope: Scope,
   { name, owner, needs }: { readonly name: string; readonly owner: string; readonly needs: readonly Need[] },
 ): readonly ServiceError[] {
-  const acl = findGroupAcl(runtime, scope, owner);
+  const records = listDelegatingRecords(runtime, scope, owner);
+  const acl = findGroupAcl(runtime, scope, owner, records);
+  const holder =
+    records[0] === undefined ? `the owner "${owner}"` : `the owner record ${getOwnerRecordPath(records[0].name)}`;
   if (typeof acl === 'string') return [new ServiceError(name, ['owner'], `is the group "${owner}", ${acl}`)];
   return needs.flatMap((need) => {
     const obstacle = findNeedObstacle(acl, resolveTarget(runtime, scope, need), need.capability);
     if (obstacle === undefined) return [];
-    return new ServiceError(name, need.keyPath, describeObstacle(need, obstacle, `the owner "${owner}"`), 'denied');
+    return new ServiceError(name, need.keyPath, describeObstacle(need, obstacle, holder), 'denied');
   });
 }
 

@@ -153,14 +153,14 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   const [violation] = listOwnerViolations(runtime, scope, { name, owner: definition.owner, needs });
   if (violation !== undefined) throw violation;
   requireAllowedPlace(runtime, call, service);
-  requireCallerHasNeeds(runtime, call, name, needs);
+  requireCallerHasNeeds(runtime, call, service, needs);
   for (const need of needs) {
     const rule = need.kind === 'certificate' ? findNameViolation(runtime, scope, need) : undefined;
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
   const environment = await loadEnvironment(requests, needs);
   const expansion = expandService(service, environment, createOwnerCheck(runtime, scope, definition.owner));
-  requireCallerHasNeeds(runtime, call, name, expansion.reports);
+  requireCallerHasNeeds(runtime, call, service, expansion.reports);
   for (const path of expansion.omittedReports)
     requests.warnings.push(
       `a CA rotation will not wait for the service; grant its owner "update" and "delete" on "${path}", and write it again`,

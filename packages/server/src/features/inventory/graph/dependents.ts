@@ -31,8 +31,8 @@ export async function listDependents(
   const byTarget = new Map<string, AccessEdge[]>();
   for (const edge of await graph.listDependencies(scope)) {
     await graph.pace();
-    // A service keeps a need that its owner loses.
-    if (edge.from.kind === 'group' || search.isRemoved(edge)) continue;
+    // A service keeps a need that its owner or the owner's record loses.
+    if (['group', 'role'].includes(edge.from.kind) || search.isRemoved(edge)) continue;
     const failure = ['path', 'host-group'].includes(edge.to.kind) ? await search.findFailure(edge) : undefined;
     if (failure !== undefined) add(edge, failure);
     const key = getNodeKey({ ...edge.to, name: findNodeMount(graph, edge.to)?.path ?? edge.to.name });

@@ -195,7 +195,7 @@ class ChainSearch {
       if (edge.from.scope.id !== goal.node.scope.id) this.#addNamespaces(goal, target, edge);
       const isConditional =
         !isCertain(goal) || (edge.condition !== undefined && edge.request.conditionPath === undefined);
-      const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action} ${edge.accessRule?.groupId}`;
+      const key = `${getNodeKey(edge.from)} ${edge.request.isRead} ${edge.request.action} ${edge.accessRule?.groupId ?? edge.ownerId}`;
       if (isConditional && this.#searched.has(key)) continue;
       if (isConditional && !edge.request.fields) this.#searched.add(key);
       for (const senders of await listSenders(context, edge))

@@ -85,6 +85,8 @@ async function readMountPolicies(
     const { shared, ofRoles, byLogin } = getMount(role.mount.accessor);
     const isDirectory = roles.byLogin.has(`${role.mount.id}/`);
     add(policies);
+    // No login combines the policies of two owner records.
+    if (!role.path.startsWith('auth/')) continue;
     if (!isDirectory && (role.kind === 'user' || 'bind_secret_id' in role.data))
       byLogin.set(role.name.toLowerCase(), policies);
     else

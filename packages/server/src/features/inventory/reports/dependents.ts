@@ -29,7 +29,8 @@ export async function* iterateDependents(context: ReportContext, scope: Scope): 
   for (const { node, needs } of byNode.values()) {
     const group =
       node.kind === 'group' ? readGroup(context.runtime.state(scope.mounts.identity), node.name) : undefined;
-    const role = (await readRoles(context, scope)).byPath.get((await findLogin(context, node, 'role')) ?? '');
+    const path = node.kind === 'role' ? node.name : await findLogin(context, node, 'role');
+    const role = (await readRoles(context, scope)).byPath.get(path ?? '');
     const entityId = (await findLogin(context, node, 'entity')) ?? '';
     yield { subject: { scope, entityId, policies: role === undefined ? [] : listRolePolicies(role) }, group, needs };
   }

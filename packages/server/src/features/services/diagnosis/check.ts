@@ -8,7 +8,7 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { readServiceRecord } from '../../../apply/services/records.ts';
 import { Visibility } from '../../inventory/reports/visibility.ts';
 import { type Drift, findDrift } from '../drift.ts';
-import { isWithinOwnerRecord, listOwnerRecords } from '../../../request/owner-records.ts';
+import { isWithinOwnerRecord, listDelegatingRecords, listOwnerRecords } from '../../../request/owner-records.ts';
 import { checkIdentity, checkLogin, resolveLogin, type ServiceLogin } from './check-login.ts';
 import { checkNeed, getStepKind } from './check-needs.ts';
 import { checkAgents, checkPlace } from './check-place.ts';
@@ -68,10 +68,11 @@ export async function checkService(
   return { name: service.name, ok: steps.every(({ result }) => result !== 'failed'), steps };
 }
 
-/** The service keeps a need that its owner has lost, so that is only a warning. */
+/** The service keeps a need that its owner has lost, so that is only a warning. Exceeding an owner record is a failure. */
 function checkOwner({ runtime, scope, service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
   const nextStep = 'an operator must give the owner that access again, or the definition must change';
-  const lost = drift.filter(({ kind }) => kind === 'owner').map(({ message }) => warn(message, nextStep));
+  const report = listDelegatingRecords(runtime, scope, service.definition.owner).length > 0 ? fail : warn;
+  const lost = drift.filter(({ kind }) => kind === 'owner').map(({ message }) => report(message, nextStep));
   const records = listOwnerRecords(runtime, scope, service.definition.owner).map(({ name }) =>
     getOwnerRecordPath(name),
   );
