@@ -12,7 +12,7 @@ import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
-import { pause } from '@lockstep/test/support/wait';
+import { pause, waitUntil } from '@lockstep/test/support/wait';
 import type { Benchmark } from '../benchmark.ts';
 import { declareServices, enrollHost, prepareTeam, servicesPerGroup } from './enroll-hosts.ts';
 import { FleetProcesses } from './fleet-processes.ts';
@@ -27,11 +27,11 @@ type FleetOptions = {
   readonly processes: number;
   readonly steadySeconds: number;
 } & (
-  | { readonly kind: 'services'; readonly groups: number }
+  | { readonly kind: 'services'; readonly groups: number; readonly reloads: number }
   | { readonly kind: 'workloads'; readonly ttlSeconds: number }
 );
 
-const serviceOptions = ['hosts', 'groups'];
+const serviceOptions = ['hosts', 'groups', 'reloads'];
 const workloadOptions = ['agents', 'workloads', 'readers', 'leases', 'ttl'];
 
 export const fleetBenchmark: Benchmark = {
@@ -39,6 +39,7 @@ export const fleetBenchmark: Benchmark = {
               minute, a killed leader and a tainted CA
     --hosts 1000      number of hosts
     --groups 50       number of host groups
+    --reloads N       how many services of a host have a reload command, and so rollouts; adds a halted period (default: none)
     --processes 2     processes that run the agents
     --seconds 60      duration of the steady period
               Any of the following options selects agents without enrollment, services or files instead:
@@ -61,6 +62,7 @@ function parseOptions(args: BenchmarkArgs): FleetOptions {
       kind: 'services',
       agents,
       groups: args.count('groups', Math.min(50, agents), 100),
+      reloads: args.has('reloads') ? args.count('reloads', 1, servicesPerGroup) : 0,
       workloads: servicesPerGroup,
       readers: servicesPerGroup,
       leases: 1,
@@ -131,6 +133,10 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
     ...(await measure('cold_start', () => phases.start(logins))),
     ...(await measure('changed_secret', () => phases.changeSecret())),
     ...(await measure('steady', () => phases.renew())),
+    ...(options.kind === 'services' && options.reloads > 0 && {
+      ...(await measure('bad_secret', () => phases.haltRollouts(options))),
+      ...(await measure('halted', () => phases.renew())),
+    }),
     ...(await measure('killed_leader', () => phases.killLeader())),
     ...(await measure('taint', () => phases.taint())),
     machine: describeMachine(),
@@ -183,6 +189,17 @@ class FleetPhases {
     const startedMs = performance.now();
     await this.#writeSecret(2);
     return await this.#parts.fleet.timeGoals([this.#goals.secrets], startedMs);
+  }
+
+  async haltRollouts({ groups, reloads }: FleetOptions & { readonly kind: 'services' }): Promise<object> {
+    await this.#writeSecret(0);
+    // The polls count as requests, so they start when the hosts have probably finished.
+    await pause(10_000);
+    for (let group = 0; group < groups; group++) {
+      const path = `sys/services/group-${group}-service-${reloads - 1}/rollout`;
+      await waitUntil(async () => (await requestOrThrow(this.#parts.root, ['read', path])).data['state'] === 'halted');
+    }
+    return {};
   }
 
   async renew(): Promise<object> {
@@ -272,11 +289,11 @@ async function configureCluster(
 async function enrollHosts(
   cluster: TestCluster,
   root: Client,
-  { agents, groups }: FleetOptions & { readonly kind: 'services' },
+  { agents, groups, reloads }: FleetOptions & { readonly kind: 'services' },
 ): Promise<readonly AgentLogin[]> {
   await prepareTeam(await cluster.waitForLeader());
   for (let index = 0; index < groups; index++) await declareServices(root, `group-${index}`);
-  return await createLogins(agents, (name, index) => enrollHost(root, `group-${index % groups}`, name));
+  return await createLogins(agents, async (name, index) => ({ ...(await enrollHost(root, `group-${index % groups}`, name)), reloads }));
 }
 
 async function createLogins(

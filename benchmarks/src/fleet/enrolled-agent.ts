@@ -15,6 +15,9 @@ import {
   type WorkloadRecord,
 } from './simulated-agent.ts';
 
+/** Fails for version 0 of the common secret. */
+const reload = ['sh', '-c', '. "$LOCKSTEP_DIRECTORY/env"; [ "$COMMON_VERSION" != 0 ]'];
+
 /** Starts the whole agent of an enrolled host in a new folder below `parent`. Its records follow the files that it writes. */
 export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin, parent: string): SimulatedAgent {
   const config = writeConfig(join(parent, login.name), login);
@@ -42,7 +45,7 @@ export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin,
   return { context, records: [hostRecord, ...records.values()], listExpiries };
 }
 
-function writeConfig(folder: string, { name, roleId, secretId, services = [] }: AgentLogin): AgentConfig {
+function writeConfig(folder: string, { name, roleId, secretId, services = [], reloads = 0 }: AgentLogin): AgentConfig {
   mkdirSync(join(folder, 'run'), { recursive: true });
   writeFileSync(join(folder, 'secret-id'), secretId, { mode: 0o600 });
   const login = { method: 'approle', role_id: roleId, secret_id_file: 'secret-id' };
@@ -50,7 +53,7 @@ function writeConfig(folder: string, { name, roleId, secretId, services = [] }: 
   return {
     ...parseAgentConfig(text, join(folder, 'agent.yaml')),
     // The parser would run getent for each service.
-    services: services.map((service) => ({ name: service, service, access: { kind: 'agent' }, hasTokenFile: true })),
+    services: services.map((service, index) => ({ name: service, service, access: { kind: 'agent' }, hasTokenFile: true, reload: index < reloads ? reload : undefined })),
   };
 }
 

@@ -21,6 +21,8 @@ export interface AgentLogin {
   readonly secretId: string;
   /** Set if the host is enrolled. */
   readonly services?: readonly string[];
+  /** How many of the services have a reload command. */
+  readonly reloads?: number;
 }
 
 /** What a workload has received. Times are in milliseconds since the Unix epoch. */

@@ -3205,6 +3205,8 @@ export interface HostServiceReport {
   readonly version: number;
   readonly ready: boolean;
   readonly error: string;
+  /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
+  readonly revision: string;
 }
 
 export interface RemoveHostRequest {
@@ -3709,7 +3711,7 @@ export interface ServicesCheckServiceResponse {
 }
 
 export interface ServiceCheckStep {
-  /** owner, derived, place, login, identity, secret, database, certificate, peer or denial. */
+  /** owner, derived, place, login, identity, secret, database, certificate, peer, rollout or denial. */
   readonly kind: string;
   /** A path, or the name of a group or service. */
   readonly subject: string;
@@ -3745,6 +3747,8 @@ export interface ServicesGetServiceStatusResponse {
   readonly denials: readonly ServiceDenial[];
   /** Says which of the lists are incomplete, and why. */
   readonly notes: readonly string[];
+  /** How far the latest change has spread among the hosts. */
+  readonly rollout: JsonObject;
 }
 
 export interface ServiceDenial {

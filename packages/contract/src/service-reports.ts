@@ -2,6 +2,7 @@
 // the console can share it.
 //
 // Each route acts on the request's namespace, and paths are relative to it. A time is in RFC 3339 format.
+import type { RolloutStatus } from './rollout-reports.ts';
 import type { JsonObject } from './json.ts';
 
 /** The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file. */
@@ -120,6 +121,7 @@ export type ServiceCheckStep = {
     | 'database'
     | 'certificate'
     | 'peer'
+    | 'rollout'
     | 'denial';
   /** A path, or the name of a group or service. */
   readonly subject: string;
@@ -142,6 +144,8 @@ export type ServiceStatus = {
   readonly name: string;
   readonly version: number;
   readonly instances: readonly ServiceInstance[];
+  /** Only for a service on hosts. */
+  readonly rollout?: RolloutStatus;
   /** The numbers of credentials that the service holds now. */
   readonly credentials: { readonly tokens: number; readonly leases: number };
   /** Newest first. */
@@ -236,6 +240,8 @@ export type HostServiceReport = {
   /** The version of the definition that the agent delivers, or 0 if it has not read one. */
   readonly version: number;
   readonly ready: boolean;
+  /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
+  readonly revision?: string | undefined;
   /** The agent's last error, or empty. */
   readonly error: string;
 };

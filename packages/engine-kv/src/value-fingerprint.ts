@@ -27,11 +27,11 @@ export function fingerprintValues(state: ReadableState, name: string): string {
   return [current.createdMs, hashes.at(-1)?.length, ...distinct].join(' ');
 }
 
-/** Reports whether each value of a fingerprint has been replaced. A removed value may still be valid elsewhere. */
-export function hasOnlyNewValues(state: ReadableState, name: string, fingerprint: string): boolean {
+/** Reports whether each value of a fingerprint has been replaced in `version`, by default the current one. A removed value may still be valid elsewhere. */
+export function hasOnlyNewValues(state: ReadableState, name: string, fingerprint: string, version?: number): boolean {
   const [values = '', salt = name] = fingerprint.split('\n');
   const [writtenMs, count, ...exposed] = values.split(' ');
-  const current = readMetadata(state, followMoves(state, name))?.versions.at(-1);
+  const current = readMetadata(state, followMoves(state, name))?.versions.findLast((one) => one.version === (version ?? one.version));
   if (current === undefined || current.createdMs < Number(writtenMs)) return false;
   const hashes = hashVersions(state, name, [current], salt)?.[0] ?? [];
   return hashes.length >= Math.max(1, Number(count)) && new Set(hashes).isDisjointFrom(new Set(exposed));

@@ -3,7 +3,14 @@ import type { DerivedObject } from './derived-object.ts';
 import { findMountType, type ServiceEnvironment } from './environment.ts';
 import type { ServiceExpansion } from './expand-service.ts';
 import { optionalHostRulesBytesMax, servicesPerHostGroupMax, tokenTtlSeconds } from './limits.ts';
-import { appRoleMount, getHostGroupRoleName, getServiceIdPath, getServicePath, spiffeMount } from './names.ts';
+import {
+  appRoleMount,
+  getHostGroupRoleName,
+  getRolloutPath,
+  getServiceIdPath,
+  getServicePath,
+  spiffeMount,
+} from './names.ts';
 import {
   formatEventRules,
   formatMintRules,
@@ -89,6 +96,7 @@ export function deriveHostGroupPolicy(group: string, services: readonly HostedSe
   const policy = [
     `# Derived from the services of the host group ${group}. Change their definitions instead of this policy.\n`,
     formatRule('sys/hosts/self', ['read', 'update']),
+    formatRule(getRolloutPath('+'), ['read', 'update']),
     subscribeRule,
     formatReportRule(spiffeReportPath),
     services.length === 0 ? '' : formatMintRules(`${spiffeMount}role/${name}`) + spiffeBundleEventRules,

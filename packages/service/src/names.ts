@@ -29,6 +29,8 @@ export const getSpiffeRolePath = (service: string, group: string | undefined): s
 
 export const getServicePath = (service: string): string => `sys/services/${service}`;
 
+export const getRolloutPath = (service: string): string => `${getServicePath(service)}/rollout`;
+
 export const getOwnerRecordPath = (owner: string): string => `sys/service-owners/${owner}`;
 
 /** Returns the path of a service's SPIFFE ID. */

@@ -60,9 +60,18 @@ export function runAgentCommand(
   { configFile }: HostMachine,
   line: string,
 ): Promise<{ readonly code: unknown; readonly out: string }> {
-  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), 'agent', '-config', configFile, ...line.split(' ')];
+  return runProgram(['agent', '-config', configFile, ...line.split(' ')], {});
+}
+
+/** Runs a command of `lockstep` with a node's root token. */
+export function runLockstep({ http, caFile, rootToken }: TestNode, line: string): ReturnType<typeof runAgentCommand> {
+  return runProgram(line.split(' '), { LOCKSTEP_ADDR: http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken });
+}
+
+function runProgram(words: readonly string[], env: NodeJS.ProcessEnv): ReturnType<typeof runAgentCommand> {
+  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...words];
   return new Promise((resolve) => {
-    execFile(process.execPath, args, { env: docCommandEnv }, (error, out, err) =>
+    execFile(process.execPath, args, { env: { ...docCommandEnv, ...env } }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, out: out + err }),
     );
   });

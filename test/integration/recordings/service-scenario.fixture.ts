@@ -22,10 +22,24 @@ const service = {
   movedMs: 0,
 };
 
+const revision = {
+  id: 'revision',
+  version: 2,
+  deliveryJson: service.deliveryJson,
+  secrets: [{ path: 'kv/shop', mount: 'recorded', name: 'shop', createdMs: 1, version: 2, writtenMs: 3 }],
+  needs: ['need'],
+  hasPassed: true,
+  isGood: true,
+  haltedHost: 'web-1',
+  haltReason: 'failed',
+};
+
 const facts: readonly ServiceFact[] = [
   ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
     { type: 'serviceWritten', name, ...service },
     { type: 'hostGroupWritten', name, services: [name], derived, hasHosts: true },
+    { type: 'revisionsWritten', name, revisions: [revision] },
+    { type: 'rolloutProgressed', name, slots: [{ host: 'web-1', takenMs: 4 }], passedCount: 2, hostCount: 3 },
   ]),
   { type: 'serviceDeleted', name: 'gone' },
   { type: 'hostGroupDeleted', name: 'gone' },

@@ -1,5 +1,6 @@
 import { workloadsPerAgentMax } from '../limits.ts';
-import type { ApiProxySpec, ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
+import { healthTimeoutSeconds } from '../service/limits.ts';
+import type { ApiProxySpec, HealthSpec, ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
 import { workloadNamePattern, workloadNameRule } from '../workload/workload-name.ts';
 import { type Account, findServiceAccount, parseAccount } from './accounts.ts';
 import { parseFiles } from '@lockstep/service/delivery/parse-files';
@@ -27,7 +28,11 @@ export const spiffeKeys: readonly string[] = [
 
 export const apiProxyKeys: readonly string[] = ['port', 'force_token'];
 
-export const serviceKeys: readonly string[] = workloadKeys.filter((key) => key !== 'spiffe' && key !== 'files');
+export const serviceKeys: readonly string[] = [
+  ...workloadKeys.filter((key) => key !== 'spiffe' && key !== 'files'),
+  'health',
+  'health_timeout',
+];
 
 export interface AgentWorkloads {
   readonly workloads: readonly WorkloadSpec[];
@@ -113,7 +118,17 @@ function parseService(name: string, entry: Setting): ServiceSpec {
   const hasAccount = (service.get('user').optional ?? service.get('group').optional) !== undefined;
   const account = hasAccount ? parseAccount(service) : findServiceAccount(name);
   const { note, isUserRefused } = account;
-  return { ...parseLocalSettings(service, { hasSpiffe: true, account }), name, service: name, note, isUserRefused };
+  const local = parseLocalSettings(service, { hasSpiffe: true, account });
+  return { ...local, name, service: name, health: parseHealth(service), note, isUserRefused };
+}
+
+function parseHealth(service: Setting): HealthSpec | undefined {
+  const [reload, health, timeout] = ['reload', 'health', 'health_timeout'].map((key) => service.get(key).optional);
+  if (health === undefined) return timeout?.fail('needs health');
+  if (reload === undefined) health.fail('needs reload, because it runs after the reload of a rollout');
+  const seconds = timeout?.asSeconds(healthTimeoutSeconds.min) ?? healthTimeoutSeconds.default;
+  if (seconds > healthTimeoutSeconds.max) timeout?.fail(`must be at most ${healthTimeoutSeconds.max}s`);
+  return { command: parseCommand(health, '[systemctl, is-active, orders]'), timeoutMs: seconds * 1_000 };
 }
 
 /** Parses the settings that only the machine's own file can have. */
@@ -128,7 +143,7 @@ function parseLocalSettings(
     access: account.access,
     hasTokenFile,
     apiProxy: parseApiProxy(workload.get('api_proxy').optional, hasSpiffe, account),
-    reload: reload && parseReload(reload),
+    reload: reload && parseCommand(reload, '[systemctl, reload, orders]'),
     revocationDelayMs: delay && delay.asSeconds(0) * 1_000,
   };
 }
@@ -149,12 +164,12 @@ function parseLoopback(setting: Setting, { userId }: Account): ApiProxySpec['loo
   return { port, userId: userId ?? setting.fail('needs user instead of group, because the port serves one Unix user') };
 }
 
-function parseReload(reload: Setting): readonly string[] {
-  if (reload.isText) reload.fail('must be a list, such as [systemctl, reload, orders]');
-  const [program] = reload.asList();
+function parseCommand(command: Setting, example: string): readonly string[] {
+  if (command.isText) command.fail(`must be a list, such as ${example}`);
+  const [program] = command.asList();
   // The command runs in the root directory, whereas other paths are relative to the configuration.
   if (/^[^/\s]+\//.test(program?.asText() ?? '')) program?.fail('must be an absolute path, or the name of a program');
-  return reload.asList().map((argument) => argument.asText());
+  return command.asList().map((argument) => argument.asText());
 }
 
 function parseSpiffe(spiffe: Setting, name: string): SpiffeSpec {

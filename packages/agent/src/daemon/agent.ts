@@ -117,7 +117,9 @@ export class Agent {
       const { service, isReady, items } = workload.status();
       const failed = items.find(({ error }) => error !== undefined);
       const error = failed === undefined ? '' : `${failed.name}: ${failed.error}`;
-      return [{ name: spec.service, version: service?.version ?? 0, ready: isReady, error }];
+      return [
+        { name: spec.service, version: service?.version ?? 0, revision: service?.revision, ready: isReady, error },
+      ];
     });
   }
 

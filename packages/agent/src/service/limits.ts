@@ -1,2 +1,16 @@
 /** Maximum size of a definition's `delivery`, as JSON. Parsing it blocks the renewals of other workloads. */
 export const deliveryBytesMax: number = 256 * 1024;
+/** Time for a revision's files and reload command. With the health check, it stays below the five minutes of a slot. */
+export const trialDeliveryTimeoutMs = 110_000;
+/** Interval between the tests whether that delivery has finished. */
+export const deliveryPollIntervalMs = 50;
+/** The default and the maximum of `health_timeout`. The minimum leaves time for the required successes. */
+export const healthTimeoutSeconds = { min: 4, default: 30, max: 180 } as const;
+/** Pause before each run of a health command. */
+export const healthIntervalMs = 1_000;
+/** Consecutive successes after which a service is healthy. */
+export const healthSuccessesMin = 3;
+/** Length of the error that a failed trial reports. The server keeps no more. */
+export const trialErrorLengthMax = 400;
+/** Interval between the tests whether a host can still run an earlier definition. They send no request. */
+export const lostSourceCheckIntervalMs = 1_000;

@@ -42,16 +42,27 @@ export async function readDefinition(client: Requester, service: string, signal:
 /**
  * Returns the content of a service's directory.
  *
+ * @param newest - Removing a peer revokes its access, so only the peers that this definition also has are delivered.
  * @throws {ConfigError} Naming the invalid key.
  */
-export function parseDelivery(definition: Definition): Delivery {
+export function parseDelivery(definition: Definition, newest: Definition = definition): Delivery {
   const delivery = openDelivery(definition);
   const spiffe = delivery.get('spiffe').isMapping ? delivery.get('spiffe') : undefined;
   const declared = parseFiles(delivery.get('files'), { hasSpiffe: spiffe !== undefined, hasTokenFile: true });
   requireFewCertificates(declared);
   const files = [
     ...listVariableFiles(parseServiceVariables(delivery)),
-    ...(spiffe ? [buildPeersFile(spiffe.get('peers'))] : []),
+    ...(spiffe
+      ? [
+          buildPeersFile(
+            spiffe.get('peers'),
+            (newest === definition
+              ? spiffe
+              : parseJsonSettings({ newest: newest.delivery }).get('newest').get('spiffe')
+            ).get('peers'),
+          ),
+        ]
+      : []),
     ...declared,
   ];
   const repeated = files.find((file) => files.find(({ name }) => name === file.name) !== file);
@@ -106,7 +117,10 @@ function listVariableFiles(mappings: readonly Mapping[]): readonly FileSpec[] {
 }
 
 /** The file exists also without peers, so that a program that enforces it refuses everyone. */
-function buildPeersFile(peers: Setting): FileSpec {
-  const ids = peers.asOptionalList().map((peer) => peer.asText(/^spiffe:\/\/[\w.-]+(\/[\w.-]+)+$/, 'a SPIFFE ID'));
+function buildPeersFile(peers: Setting, allowed: Setting): FileSpec {
+  const parse = (list: Setting): readonly string[] =>
+    list.asOptionalList().map((peer) => peer.asText(/^spiffe:\/\/[\w.-]+(\/[\w.-]+)+$/, 'a SPIFFE ID'));
+  const kept = new Set(parse(allowed));
+  const ids = parse(peers).filter((id) => kept.has(id));
   return { name: 'peers', sources: [], format: { kind: 'text', text: ids.map((id) => `${id}\n`).join('') } };
 }

@@ -4,6 +4,7 @@ import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
 import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
+import { assert } from '@lockstep/contract/errors';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { Hold } from '../changes/revalidator.ts';
@@ -24,6 +25,8 @@ import { StateFile } from '../workload/state-file.ts';
 import { type StartedWorkload, startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
 import type { Placement } from './host-identity.ts';
+import { HostRollout } from './host-rollout.ts';
+import type { Revision } from './read-revision.ts';
 import { type Definition, getDefinitionPath, parseDelivery, readDefinition } from './read-definition.ts';
 
 export interface ServiceOptions extends ServiceSpec, Pick<WorkloadOptions, 'directory' | 'stateDirectory'> {
@@ -50,11 +53,13 @@ export function startService(context: AgentContext, options: ServiceOptions): Wo
 /** The cluster's description of a service. */
 interface ServiceState {
   readonly definition: Definition;
+  /** What a rollout delivers instead of that definition and the latest secrets. */
+  readonly revision?: Revision | undefined;
   /** How the host mints the service's SVIDs. A pod mints its own. */
   readonly hostSpiffe?: SpiffeSpec | undefined;
 }
 
-type Content = Pick<WorkloadOptions, 'spiffe' | 'files'>;
+type Content = Pick<WorkloadOptions, 'spiffe' | 'files'> & { readonly pinnedPaths: readonly string[] };
 
 interface Running {
   readonly state: ServiceState;
@@ -72,6 +77,8 @@ class RunningService implements Workload {
   readonly #file: StateFile<ServiceState>;
   readonly #health: ItemHealth;
   readonly #loop: RefreshLoop;
+  /** Set on a host that has a reload command for the service. */
+  readonly #rollout: HostRollout | undefined;
   #setReady: () => void = () => undefined;
   #stopWatching: () => void = () => undefined;
   #hold: Hold | undefined;
@@ -93,6 +100,14 @@ class RunningService implements Workload {
     this.#loop = new RefreshLoop({ action: '', onError, run: (signal) => this.#refresh(signal) }, 0);
     if (login.kind === 'host') this.#watch(login.host);
     const saved = this.#file.read((message) => context.log('warn', message, { workload }));
+    if (login.kind === 'host' && options.reload !== undefined)
+      this.#rollout = new HostRollout(context, {
+        ...options,
+        host: login.host,
+        saved: saved?.revision,
+        getWorkload: () => this.#running?.workload,
+        wake: () => this.#loop.wake(),
+      });
     try {
       if (saved !== undefined) this.#start(saved, this.#parse(saved));
     } catch (error) {
@@ -104,6 +119,11 @@ class RunningService implements Workload {
     const { name, directory, service, note, isUserRefused = false } = this.#options;
     const { isReady = false, spiffeId, files = [], items = [] } = this.#running?.workload.status() ?? {};
     const { error, failures } = this.#health;
+    const { definition, revision } = this.#running?.state ?? {};
+    const { health, settled } = this.#rollout ?? {};
+    const rollout = health?.error
+      ? [{ name: 'rollout', expiresMs: undefined, error: health.error, failures: health.failures }]
+      : [];
     const access = isUserRefused ? [{ name: 'access', expiresMs: undefined, error: note, failures: 1 }] : [];
     return {
       name,
@@ -111,13 +131,19 @@ class RunningService implements Workload {
       isReady: isReady && !this.#isRefused && !isUserRefused,
       spiffeId,
       files,
-      items: [{ name: 'definition', expiresMs: undefined, error, failures }, ...access, ...items],
-      service: { name: service, version: this.#running?.state.definition.version ?? 0, note },
+      items: [{ name: 'definition', expiresMs: undefined, error, failures }, ...access, ...items, ...rollout],
+      service: {
+        name: service,
+        version: (revision?.definition ?? definition)?.version ?? 0,
+        revision: settled?.id,
+        note,
+      },
     };
   };
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
     await this.#loop.stop();
+    this.#rollout?.reset();
     this.#stopWatching();
     this.#hold?.clear();
     await (revoke ? this.#remove() : this.#running?.workload.stop({ revoke }));
@@ -127,7 +153,9 @@ class RunningService implements Workload {
   async #refresh(signal: AbortSignal): Promise<number> {
     this.#hold?.clear();
     try {
-      await this.#apply(await this.#read(signal), signal);
+      if (this.#rollout === undefined)
+        await this.#apply({ ...(await this.#read(signal)), revision: undefined }, signal);
+      else await this.#followRollout(this.#rollout, signal);
       this.#isRefused = false;
       this.#health.succeed();
       if (this.#holdDefinition()) return Infinity;
@@ -143,6 +171,18 @@ class RunningService implements Workload {
     return pickRenewalDelayMs(2 * this.#context.refreshIntervalMs);
   }
 
+  async #followRollout(rollout: HostRollout, signal: AbortSignal): Promise<void> {
+    const before = this.#running?.state;
+    if (before !== undefined) await rollout.undoFailure((revision) => this.#apply({ ...before, revision }, signal));
+    // The two requests share a batch. Only the read finds out that the service has been deleted.
+    const [read, exchange] = await Promise.allSettled([this.#read(signal), rollout.exchange(signal)]);
+    if (read.status === 'rejected') throw read.reason;
+    if (exchange.status === 'rejected') throw exchange.reason;
+    const client = this.#running?.workload.session ?? this.#firstSession;
+    assert(client !== undefined, 'a session has read the definition');
+    await rollout.follow(client, (revision) => this.#apply({ ...read.value, revision }, signal), signal);
+  }
+
   /** Returns false if the definition must be polled. */
   #holdDefinition(): boolean {
     const { service, login } = this.#options;
@@ -151,7 +191,8 @@ class RunningService implements Workload {
     this.#hold = this.#context.revalidators.openHold(login.kind === 'host' ? login.host : session, () =>
       this.#loop.wake(),
     );
-    return this.#hold.set(session, { kind: 'read', path: getDefinitionPath(service), etag });
+    const isRolloutHeld = this.#rollout?.watch(session) ?? true;
+    return this.#hold.set(session, { kind: 'read', path: getDefinitionPath(service), etag }) && isRolloutHeld;
   }
 
   #recordFailure(error: unknown): void {
@@ -207,24 +248,35 @@ class RunningService implements Workload {
     // Services that start together continue together, so that each of their steps is one batch.
     if (running === undefined) await this.#context.steps.waitForRound();
     signal.throwIfAborted();
-    if (running !== undefined && isDeepStrictEqual(content, running.content)) this.#running = { ...running, state };
-    else {
+    if (running !== undefined && isDeepStrictEqual(content, running.content)) {
+      this.#running = { ...running, state };
+      running.workload.pin(state.revision?.secrets ?? []);
+    } else {
       await running?.workload.stop({ revoke: false });
       this.#start(state, content);
-      this.#context.log('info', `delivering version ${state.definition.version} of the definition`, {
-        workload: this.#options.name,
-      });
+      this.#context.log(
+        'info',
+        `delivering version ${(state.revision ?? state).definition.version} of the definition`,
+        {
+          workload: this.#options.name,
+        },
+      );
     }
-    await this.#file.write(state);
+    await this.#file.write({ ...state, revision: this.#rollout?.settled });
   }
 
   /** @throws {DefinitionError} */
-  #parse({ definition, hostSpiffe }: ServiceState): Content {
+  #parse({ definition: newest, revision, hostSpiffe }: ServiceState): Content {
+    const { definition = newest, secrets = [] } = revision ?? {};
     try {
-      const { files, spiffe } = parseDelivery(definition);
+      const { files, spiffe } = parseDelivery(definition, newest);
       if (hostSpiffe !== undefined && spiffe === undefined) throw new Error('it has no SPIFFE ID');
       const { adaptFile = (file: FileSpec): FileSpec => file } = this.#options;
-      return { files: files.map(adaptFile), spiffe: hostSpiffe ?? (spiffe && { ...spiffe, workload: {} }) };
+      return {
+        files: files.map(adaptFile),
+        spiffe: hostSpiffe ?? (spiffe && { ...spiffe, workload: {} }),
+        pinnedPaths: secrets.map(({ path }) => path),
+      };
     } catch (cause) {
       throw new DefinitionError(
         `version ${definition.version} of the definition cannot be delivered: ${describeError(cause)}`,
@@ -235,7 +287,7 @@ class RunningService implements Workload {
 
   #start(state: ServiceState, content: Content): void {
     const options = { ...this.#options, ...content, needsToken: true, firstSession: this.#firstSession };
-    const workload = startWorkload(this.#context, options);
+    const workload = startWorkload(this.#context, { ...options, pinned: state.revision?.secrets });
     this.#running = { state, content, workload };
     void workload.ready.then(this.#setReady);
     if (this.#options.login.kind === 'own' && workload.session !== undefined) this.#watch(workload.session);
@@ -252,6 +304,7 @@ class RunningService implements Workload {
     const { directory, stateDirectory, login } = this.#options;
     // Without the definition, a restart cannot deliver the files again.
     await this.#file.remove();
+    this.#rollout?.reset();
     const workload = this.#running?.workload;
     this.#running = undefined;
     if (workload !== undefined) return await workload.stop({ revoke: true });

@@ -33,6 +33,8 @@ export interface SecretResponse {
   readonly lease: AppliedOutcome['lease'];
   /** The version of a secret in KV version 2. */
   readonly version?: string | undefined;
+  /** The creation time of that version, in milliseconds since the Unix epoch. */
+  readonly writtenMs?: number;
   /** Set if the cluster can revalidate the read. */
   readonly etag?: string | undefined;
   /** Time until a static credential is rotated. */
@@ -169,8 +171,10 @@ export async function readSecret(
   if (engine === 'kv-v1') return { fields: data, etag, lease: undefined, rotationDelayMs: undefined };
   if (engine !== 'other') {
     const version = isObject(data['metadata']) ? JSON.stringify(data['metadata']['version']) : undefined;
+    const created = isObject(data['metadata']) ? data['metadata']['created_time'] : undefined;
+    const writtenMs = typeof created === 'string' ? Date.parse(created) : 0;
     if (isObject(data['data']))
-      return { fields: data['data'], version, etag, lease: undefined, rotationDelayMs: undefined };
+      return { fields: data['data'], version, writtenMs, etag, lease: undefined, rotationDelayMs: undefined };
     const message = `${query === undefined ? 'its latest' : 'that'} version is deleted; restore it with lockstep kv undelete`;
     throw new RequestError({ kind: 'refused', code: 'not-found', message });
   }

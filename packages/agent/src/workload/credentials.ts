@@ -12,7 +12,7 @@ import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { revocationDelayMsDefault, secretsBytesMax, tokenVersionLength } from './limits.ts';
-import type { HostSession, Requester, SpiffeSpec, WorkloadOptions } from './options.ts';
+import type { HostSession, PinnedSecret, Requester, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret, type SavedSecretOptions } from './saved-secret.ts';
 import { SavedSession } from './saved-session.ts';
@@ -73,6 +73,7 @@ export class WorkloadCredentials {
   readonly #sessions: Sessions;
   readonly #certificates = new Map<string, RenewedCertificate>();
   readonly #secrets = new Map<string, SavedSecret>();
+  #pinned: ReadonlyMap<string, PinnedSecret['value']> = new Map();
   #secretBytes: ReadonlyMap<string, number> = new Map();
 
   constructor(
@@ -95,6 +96,7 @@ export class WorkloadCredentials {
     if (spiffe !== undefined) this.#startSvid(spiffe);
     const sources = files.flatMap((file) => file.sources);
     const folderCount = countFolders(sources);
+    this.pin(options.pinned ?? []);
     for (const source of sources) this.#startSource(source, folderCount);
     this.retired = new RetiredCredentials({
       initial: saved === undefined ? [] : this.#listUnused(saved),
@@ -106,6 +108,11 @@ export class WorkloadCredentials {
     });
   }
 
+  /** Replaces the values of the pinned secrets. Their paths must stay the same. */
+  pin(secrets: readonly PinnedSecret[]): void {
+    this.#pinned = new Map(secrets.map(({ path, value }) => [path, value]));
+  }
+
   /** Returns undefined before the first value. The value may have expired. */
   getValue(source: ValueSource): SourceValue | undefined {
     if (source.kind === 'token') {
@@ -115,6 +122,8 @@ export class WorkloadCredentials {
       return { fields: { token: id }, expiresMs, version: computeDigest(id).slice(0, tokenVersionLength) };
     }
     if (source.kind === 'secret') {
+      const pinned = this.#pinned.get(source.path);
+      if (pinned !== undefined) return { ...pinned, expiresMs: undefined };
       const state = this.#secrets.get(getSourceKey(source))?.state;
       // A lease ends with its token.
       const tokenExpiresMs = this.#sessions.reader.getTokenExpiresMs?.() ?? Infinity;
@@ -204,6 +213,7 @@ export class WorkloadCredentials {
     const key = getSourceKey(source);
     if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
     if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
+    if (this.#pinned.has(source.path)) return;
     const secret = new SavedSecret(this.#context, {
       client: this.#sessions.reader,
       path: source.path,

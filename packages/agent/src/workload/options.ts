@@ -1,7 +1,7 @@
 // The settings and the status of one workload. `startWorkload` in workload.ts takes them.
 import type { Holder } from '../changes/revalidator.ts';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
-import type { Client } from '@lockstep/client/client';
+import type { Client, JsonObject } from '@lockstep/client/client';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { LoginMethod } from '../login/login-methods.ts';
@@ -30,11 +30,26 @@ export interface WorkloadSpec {
 export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files'> & {
   /** The service's name in the cluster. */
   readonly service: string;
+  readonly health?: HealthSpec | undefined;
   /** Says why `access` is not that of the service's user. */
   readonly note?: string | undefined;
   /** Whether that user exists, or may exist, and cannot read the files. The service is then not ready. */
   readonly isUserRefused?: boolean | undefined;
 };
+
+/** A command that tests the service after the reload of a rollout. */
+export interface HealthSpec {
+  readonly command: readonly string[];
+  readonly timeoutMs: number;
+}
+
+/** A KV secret whose version a rollout selects. The workload does not read it. */
+export interface PinnedSecret {
+  readonly path: string;
+  readonly value?: { readonly fields: JsonObject; readonly version: string | undefined } | undefined;
+  /** Why the value is missing or outdated. */
+  readonly error?: string | undefined;
+}
 
 /** A listener in the workload's directory that adds the workload's token to API requests. */
 export interface ApiProxySpec {
@@ -76,6 +91,7 @@ export interface WorkloadOptions extends WorkloadSpec {
   readonly login: WorkloadLogin;
   /** Makes a workload with `spiffe` log in, even if no file needs its token. */
   readonly needsToken?: boolean;
+  readonly pinned?: readonly PinnedSecret[] | undefined;
   /** A session that has just logged in as the workload. The workload takes its token, unless it has a saved one. */
   readonly firstSession?: Pick<Session, 'handOver'> | undefined;
 }
@@ -106,6 +122,8 @@ export interface WorkloadStatus {
     readonly name: string;
     /** The version of the definition in use, or 0 if there is none. */
     readonly version: number;
+    /** The ID of its revision, if the host takes part in rollouts. */
+    readonly revision?: string | undefined;
   };
 }
 
@@ -130,7 +148,7 @@ export interface FileStatus {
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
-  /** `definition`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
+  /** `definition`, `rollout`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
   readonly name: string;
   /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;

@@ -4,6 +4,7 @@ import type { SavedCertificate } from '../certificates/renewed-certificate.ts';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import { revokeLease } from '../sources/lease.ts';
 import type { AgentContext } from './context.ts';
+import type { SavedValues } from './last-good-values.ts';
 import type { Requester } from './options.ts';
 import type { SecretState } from './saved-secret.ts';
 import type { SavedToken } from './saved-session.ts';
@@ -19,6 +20,8 @@ export interface WorkloadState {
   /** By `getSourceKey`. */
   readonly certificates: { readonly [key: string]: SavedCertificate | undefined };
   readonly secrets: { readonly [key: string]: SecretState | undefined };
+  /** The values that the files have instead of those in `secrets`. */
+  readonly lastGood?: SavedValues;
   readonly retired: readonly RetiredCredential[];
   readonly files: readonly SavedFile[];
   /** Who could read `files`. Nobody else receives them. */

@@ -11,11 +11,13 @@ import type { AgentContext } from './context.ts';
 import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';
 import { DeliveredFiles } from './delivered-files.ts';
 import { createLoggedHealth, type ItemHealth } from './item-health.ts';
+import { LastGoodValues } from './last-good-values.ts';
 import { deliveryDelayMs, firstDeliveryWaitMsMax, firstReloadWaitMsMax } from './limits.ts';
 import type {
   FileStatus,
   HostSession,
   ItemStatus,
+  PinnedSecret,
   SpiffeSpec,
   Workload,
   WorkloadOptions,
@@ -43,12 +45,19 @@ export function startWorkload(context: AgentContext, options: WorkloadOptions): 
 export interface StartedWorkload extends Workload {
   /** The workload's own session, if it has one. It is never the host's. */
   readonly session: HostSession | undefined;
+  /** Replaces the values of `WorkloadOptions.pinned` together. Their paths must stay the same. */
+  readonly pin: (secrets: readonly PinnedSecret[]) => void;
+  /** Says whether the program has received those values. */
+  readonly getOutcome: () => DeliveryOutcome;
 }
+
+type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
 
 /** The files in the directory, and the credentials that they replace. */
 interface Delivery extends FileSet {
   readonly replaced: readonly RetiredCredential[];
   readonly sequences: BundleSequences;
+  readonly pinned: readonly PinnedSecret[];
 }
 
 class RunningWorkload implements StartedWorkload {
@@ -60,6 +69,7 @@ class RunningWorkload implements StartedWorkload {
   readonly #stateFile: StateFile<WorkloadState>;
   readonly #credentials: WorkloadCredentials;
   readonly #renderer: FileRenderer;
+  readonly #lastGood: LastGoodValues;
   readonly #delivered: DeliveredFiles;
   readonly #apiProxy: ApiProxy | undefined;
   readonly #runStep: RunStep;
@@ -70,6 +80,9 @@ class RunningWorkload implements StartedWorkload {
   #socket: WorkloadSocket | undefined;
   #delivery: Delivery | undefined;
   #reloadedDigest: string;
+  /** Digest of the files for which the reload command has last failed, unless it has run for others since. */
+  #failedDigest = '';
+  #pinned: readonly PinnedSecret[] = [];
   /** The workload is not ready before this time, or its first reload would restart a service that waited for it. */
   #firstReloadDeadlineMs = 0;
 
@@ -98,6 +111,13 @@ class RunningWorkload implements StartedWorkload {
         this.#loops.directory?.wake(deliveryDelayMs);
       },
     });
+    this.#lastGood = new LastGoodValues({
+      files: this.#files,
+      getLatest: (source) => this.#credentials.getValue(source),
+      saved: saved?.lastGood ?? {},
+      getHealth: (key) => this.#getHealth(`value ${key}`),
+      runStep: this.#runStep,
+    });
     const { spiffe, apiProxy, directory } = options;
     const session = this.#credentials.getOwnSession();
     const proxy = apiProxy && session && new ApiProxy(context, { ...apiProxy, directory, session });
@@ -109,7 +129,30 @@ class RunningWorkload implements StartedWorkload {
       socket: spiffe && this.#getHealth('socket').startLoop('open the socket', () => this.#keepSocket(spiffe)),
       apiProxy: proxy && this.#getHealth('api_proxy').startLoop('open the API proxy', () => this.#keepApiProxy(proxy)),
     };
+    this.pin(options.pinned ?? []);
   }
+
+  readonly pin = (secrets: readonly PinnedSecret[]): void => {
+    if (isDeepStrictEqual(secrets, this.#pinned)) return;
+    this.#pinned = secrets;
+    this.#credentials.pin(secrets);
+    for (const { path, error } of secrets) {
+      const health = this.#getHealth(getSourceKey({ kind: 'secret', path }));
+      if (error === undefined) health.succeed();
+      else health.fail(error);
+    }
+    this.#loops.directory?.wake();
+  };
+
+  readonly getOutcome = (): DeliveryOutcome => {
+    if (this.#delivery?.pinned !== this.#pinned) return { kind: 'pending' };
+    const { digest, isComplete } = this.#delivery;
+    const isRelevant = (key: string): boolean =>
+      /^(file|value) /.test(key) || (key === 'reload' && digest === this.#failedDigest);
+    for (const [key, { error }] of this.#health)
+      if (error !== undefined && isRelevant(key)) return { kind: 'failed', error };
+    return { kind: isComplete && digest === this.#reloadedDigest ? 'reloaded' : 'pending' };
+  };
 
   readonly status = (): WorkloadStatus => {
     const { name, directory, spiffe, reload, files, hasTokenFile } = this.#options;
@@ -167,7 +210,8 @@ class RunningWorkload implements StartedWorkload {
     const sequences = this.#credentials.getBundleSequences();
     this.#credentials.bundleHolder.register(sequences.keys());
     const waitMs = this.#getFirstDeliveryWaitMs();
-    const rendered = await this.#renderer.render((source) => this.#credentials.getValue(source), this.#runStep, signal);
+    const pinned = this.#pinned;
+    const rendered = await this.#renderer.render(await this.#lastGood.select(signal), this.#runStep, signal);
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
     if (waitMs > 0) return waitMs;
@@ -177,7 +221,7 @@ class RunningWorkload implements StartedWorkload {
     if (needsReload && rendered.isComplete && this.#delivery?.isComplete !== true)
       this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
     const isChanged = rendered.digest !== this.#delivery?.digest;
-    this.#delivery = { ...rendered, replaced, sequences };
+    this.#delivery = { ...rendered, replaced, sequences, pinned };
     // An unrelated event must not cut short the backoff of a failing reload command.
     if (isChanged || rendered.digest === this.#reloadedDigest) this.#loops.reload?.wake();
     if (this.#isDelivered()) this.#setReady();
@@ -204,8 +248,13 @@ class RunningWorkload implements StartedWorkload {
     const { reload } = this.#options;
     if (delivery.digest !== this.#reloadedDigest) {
       const isNeeded = reload !== undefined && delivery.files.length > 0;
+      // A failed command may have stopped the program, so the previous files need a reload too.
+      [this.#reloadedDigest, this.#failedDigest] = ['', ''];
       try {
         if (isNeeded) await runReloadCommand(reload, this.#options, signal);
+      } catch (error) {
+        this.#failedDigest = delivery.digest;
+        throw error;
       } finally {
         if (delivery.isComplete) this.#firstReloadDeadlineMs = 0;
       }
@@ -253,6 +302,7 @@ class RunningWorkload implements StartedWorkload {
   #buildState(): WorkloadState {
     return {
       ...this.#credentials.save(),
+      lastGood: this.#lastGood.save(),
       files: this.#renderer.save(),
       access: this.#options.access,
       reloadedDigest: this.#options.reload === undefined ? '' : this.#reloadedDigest,
@@ -269,7 +319,7 @@ class RunningWorkload implements StartedWorkload {
     const latest = this.#files.map(({ name, sources }) => {
       const values = sources.flatMap((source) => this.#credentials.getValue(source) ?? []);
       const hasValues = values.length === sources.length;
-      const isRendered = hasValues && this.#health.get(`file ${name}`)?.error === undefined;
+      const isRendered = hasValues && this.#listRenderHealths(name, sources).every(({ error }) => error === undefined);
       return { name, isRendered, values };
     });
     return this.#delivered.describe(latest, this.#context.now());
@@ -277,7 +327,7 @@ class RunningWorkload implements StartedWorkload {
 
   #describeItem(name: string, sources: readonly ValueSource[], expiresMs: number | undefined): ItemStatus {
     const obtained = [...new Set(sources.map(getSourceKey))].map((key) => this.#getHealth(key));
-    const healths = obtained.concat(this.#health.get(`file ${name}`) ?? []);
+    const healths = obtained.concat(this.#listRenderHealths(name, sources));
     return {
       name,
       expiresMs,
@@ -286,11 +336,17 @@ class RunningWorkload implements StartedWorkload {
     };
   }
 
-  /** @param key - A task's name, a source's key, or `file NAME` for the rendering of a file. */
+  #listRenderHealths(name: string, sources: readonly ValueSource[]): readonly ItemHealth[] {
+    const keys = new Set([`file ${name}`, ...sources.map((source) => `value ${getSourceKey(source)}`)]);
+    return [...keys].flatMap((key) => this.#health.get(key) ?? []);
+  }
+
+  /** @param key - A task's name, a source's key, `value KEY` for a source's last good value, or `file NAME` for the rendering of a file. */
   #getHealth(key: string): ItemHealth {
     const known = this.#health.get(key);
     if (known !== undefined) return known;
-    const hasKey = (source: ValueSource): boolean => source.kind !== 'svid' && getSourceKey(source) === key;
+    const hasKey = (source: ValueSource): boolean =>
+      source.kind !== 'svid' && getSourceKey(source) === key.replace(/^value /, '');
     const item = this.#options.files.find(({ sources }) => sources.some(hasKey))?.name;
     const fields = { workload: this.#options.name, item: item ?? key.replace(/^file /, '') };
     const health = createLoggedHealth(this.#context.log, fields, () => {

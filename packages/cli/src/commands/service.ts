@@ -1,3 +1,4 @@
+import type { RolloutStatus } from '@lockstep/contract/rollout-reports';
 import type { ServiceStatus } from '@lockstep/contract/service-reports';
 import type { Command } from 'commander';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
@@ -10,6 +11,7 @@ import { createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
 import { formatJson, printResponse } from '../output.ts';
 import { compareServices, formatComparison, type ServiceReference } from '../services/compare.ts';
+import { formatRollout } from '../services/format-rollout.ts';
 import { formatCheck, formatService, formatServiceList, formatStatus } from '../services/format-services.ts';
 import { checkService, getServicePath, listServices, readService } from '../services/requests.ts';
 
@@ -24,6 +26,7 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(read(connect))
     .addCommand(check(connect))
     .addCommand(status(connect))
+    .addCommand(rollout(connect))
     .addCommand(compare(connect))
     .addCommand(confirm(connect))
     .addCommand(remove(connect));
@@ -76,6 +79,34 @@ function status(connect: SessionFactory): Command {
       const response = await session.api.forLookup().call('read', `${getServicePath(name)}/status`);
       const report = decodeReport<ServiceStatus>(response);
       printReport(session, report, formatStatus(report));
+    });
+}
+
+function rollout(connect: SessionFactory): Command {
+  return command(
+    'rollout',
+    "show how far the latest change has spread among a service's hosts, or deliver it at once",
+    ['lockstep service rollout shop-orders', 'lockstep service rollout -now shop-orders'],
+  )
+    .argument('<service>')
+    .option('--now', 'reload all hosts at once, without health checks, even if the rollout is halted')
+    .addHelpText(
+      'after',
+      '\nWithout -now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.',
+    )
+    .action(async (name: string, { now }: { readonly now?: boolean }, self: Command) => {
+      const session = connect(self);
+      const path = `${getServicePath(name)}/rollout`;
+      await runCheck(session.exitWith, async () => {
+        const report = decodeReport<RolloutStatus>(
+          await (now === true ? session.api.call('write', path, { now }) : session.api.forLookup().call('read', path)),
+        );
+        const isSkipped = now === true && report.state !== 'none';
+        const done = `Success! All hosts now receive the latest change of ${name}.\n`;
+        printReport(session, report, isSkipped ? done : formatRollout(name, report));
+        if (report.state === 'halted') return 'found';
+        return !isSkipped && (report.state === 'in-progress' || !report.has_all_hosts) ? 'unknown' : 'none';
+      });
     });
 }
 

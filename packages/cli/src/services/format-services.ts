@@ -1,4 +1,5 @@
 // Owners and agents choose much of this text, so all of it passes through `formatLines` or `formatSection`.
+import { formatRollout } from './format-rollout.ts';
 import type {
   Service,
   ServiceCheck,
@@ -83,7 +84,15 @@ function formatAgent({ report, report_age_seconds: age = 0, state = 'enrolled' }
   return `${state === 'enrolled' ? readiness : state}, version ${report.version}, as of ${formatAge(age)} ago`;
 }
 
-export function formatStatus({ name, version, instances, credentials, denials, notes }: ServiceStatus): string {
+export function formatStatus({
+  name,
+  version,
+  rollout,
+  instances,
+  credentials,
+  denials,
+  notes,
+}: ServiceStatus): string {
   const held = `${formatCount(credentials.tokens, 'token')} and ${formatCount(credentials.leases, 'lease')}`;
   const columns = {
     Kind: ({ kind }: ServiceInstance) => kind,
@@ -97,6 +106,7 @@ export function formatStatus({ name, version, instances, credentials, denials, n
   ];
   return [
     formatLines([`${name} is at version ${version}, and holds ${held}.`]),
+    rollout?.state === 'halted' || rollout?.state === 'in-progress' ? `\n${formatRollout(name, rollout)}` : '',
     formatSection('Instances', toPage(instances), columns, listDetails) ||
       `\n${formatLines([`No instance has been seen. To find out why: lockstep service check ${name}`])}`,
     formatSection('Recent denials', toPage(denials), {

@@ -66,6 +66,7 @@ const kindLabels: Record<ServiceCheckStep['kind'], string> = {
   database: 'Database role',
   certificate: 'Certificate',
   peer: 'Peer',
+  rollout: 'Rollout',
   denial: 'Denial',
 };
 

@@ -4,6 +4,8 @@ import type { WritableState } from '@lockstep/contract/state';
 import {
   hostGroupCodec,
   ownerRecordCodec,
+  rolloutProgressCodec,
+  serviceRevisionsCodec,
   type ServiceFact,
   serviceFacts,
   serviceRecordCodec,
@@ -18,6 +20,8 @@ import {
   readOwnerRecord,
   readServiceRecord,
   retainedEditsPrefix,
+  revisionsPrefix,
+  rolloutPrefix,
   serviceCountKey,
   servicePrefix,
 } from './records.ts';
@@ -41,7 +45,13 @@ function applyServiceFact(state: WritableState, fact: ServiceFact): void {
       return setService(state, fact.name, serviceRecordCodec.encode(fact));
     case 'serviceDeleted':
       indexConsumer(state, fact.name, []);
+      state.delete(revisionsPrefix + fact.name);
+      state.delete(rolloutPrefix + fact.name);
       return setService(state, fact.name, undefined);
+    case 'revisionsWritten':
+      return state.put(revisionsPrefix + fact.name, serviceRevisionsCodec.encode(fact));
+    case 'rolloutProgressed':
+      return state.put(rolloutPrefix + fact.name, rolloutProgressCodec.encode(fact));
     case 'hostGroupWritten':
       return state.put(hostGroupPrefix + fact.name, hostGroupCodec.encode(fact));
     case 'hostGroupDeleted':

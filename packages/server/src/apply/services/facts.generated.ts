@@ -149,6 +149,91 @@ export const retainedEditsCodec: wire.MessageCodec<RetainedEdits> = wire.message
   editsJson: wire.text(2),
 });
 
+/** A version of a secret in KV version 2. */
+export interface RevisionSecret {
+  /** As the definition writes it. */
+  readonly path: string;
+  /** The mount's ID, and the path within it. */
+  readonly mount: string;
+  readonly name: string;
+  /** Creation time of the secret. */
+  readonly createdMs: number;
+  /** The version and its creation time, or 0 if the secret was missing or deleted. */
+  readonly version: number;
+  readonly writtenMs: number;
+}
+export const revisionSecretCodec: wire.MessageCodec<RevisionSecret> = wire.message({
+  path: wire.text(1),
+  mount: wire.text(2),
+  name: wire.text(3),
+  createdMs: wire.uint(4),
+  version: wire.uint(5),
+  writtenMs: wire.uint(6),
+});
+
+export interface Revision {
+  readonly id: string;
+  /** The version of the definition. */
+  readonly version: number;
+  /** Empty once no starting host can receive the revision. */
+  readonly deliveryJson: string;
+  readonly secrets: readonly RevisionSecret[];
+  /** A digest of each need. */
+  readonly needs: readonly string[];
+  /** Whether hosts may keep the revision: one has passed its trial, or it needed none. */
+  readonly hasPassed: boolean;
+  /** Whether starting hosts may receive it. */
+  readonly isGood: boolean;
+  /** The first host that failed, or empty. */
+  readonly haltedHost: string;
+  readonly haltReason: string;
+}
+export const revisionCodec: wire.MessageCodec<Revision> = wire.message({
+  id: wire.text(1),
+  version: wire.uint(2),
+  deliveryJson: wire.text(3),
+  secrets: wire.repeatedEmbed(4, revisionSecretCodec),
+  needs: wire.repeatedText(5),
+  hasPassed: wire.bool(6),
+  isGood: wire.bool(7),
+  haltedHost: wire.text(8),
+  haltReason: wire.text(9),
+});
+
+/** The revisions that a service's hosts may run, oldest first. Used both in the log and in the state. */
+export interface ServiceRevisions {
+  readonly name: string;
+  readonly revisions: readonly Revision[];
+}
+export const serviceRevisionsCodec: wire.MessageCodec<ServiceRevisions> = wire.message({
+  name: wire.text(1),
+  revisions: wire.repeatedEmbed(2, revisionCodec),
+});
+
+export interface RolloutSlot {
+  readonly host: string;
+  readonly takenMs: number;
+}
+export const rolloutSlotCodec: wire.MessageCodec<RolloutSlot> = wire.message({
+  host: wire.text(1),
+  takenMs: wire.uint(2),
+});
+
+/** The slots of a service's last revision. Used both in the log and in the state. */
+export interface RolloutProgress {
+  readonly name: string;
+  readonly slots: readonly RolloutSlot[];
+  readonly passedCount: number;
+  /** The number of hosts when the first one passed. */
+  readonly hostCount: number;
+}
+export const rolloutProgressCodec: wire.MessageCodec<RolloutProgress> = wire.message({
+  name: wire.text(1),
+  slots: wire.repeatedEmbed(2, rolloutSlotCodec),
+  passedCount: wire.uint(3),
+  hostCount: wire.uint(4),
+});
+
 export type ServiceFact =
   | ({ readonly type: 'serviceWritten' } & ServiceRecord)
   | ({ readonly type: 'serviceDeleted' } & ServiceDeleted)
@@ -156,7 +241,9 @@ export type ServiceFact =
   | ({ readonly type: 'hostGroupDeleted' } & HostGroupDeleted)
   | ({ readonly type: 'ownerWritten' } & OwnerRecord)
   | ({ readonly type: 'ownerDeleted' } & OwnerDeleted)
-  | ({ readonly type: 'editsRetained' } & RetainedEdits);
+  | ({ readonly type: 'editsRetained' } & RetainedEdits)
+  | ({ readonly type: 'revisionsWritten' } & ServiceRevisions)
+  | ({ readonly type: 'rolloutProgressed' } & RolloutProgress);
 export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   serviceWritten: [1, serviceRecordCodec],
   serviceDeleted: [2, serviceDeletedCodec],
@@ -165,4 +252,6 @@ export const serviceFacts: wire.Codec<ServiceFact> = wire.createFactCodec({
   ownerWritten: [8, ownerRecordCodec],
   ownerDeleted: [9, ownerDeletedCodec],
   editsRetained: [10, retainedEditsCodec],
+  revisionsWritten: [40, serviceRevisionsCodec],
+  rolloutProgressed: [41, rolloutProgressCodec],
 });

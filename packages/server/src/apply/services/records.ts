@@ -1,10 +1,15 @@
 // The keys and records of a namespace's service mount.
+import { shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type HostGroup,
   hostGroupCodec,
   type OwnerRecord,
   ownerRecordCodec,
+  type Revision,
+  type RolloutProgress,
+  rolloutProgressCodec,
+  serviceRevisionsCodec,
   type ServiceRecord,
   serviceRecordCodec,
 } from './facts.generated.ts';
@@ -16,6 +21,8 @@ export const serviceCountKey = 'service-count';
 /** Prefix of the index from a KV path, as a definition spells it, to the names of its services. */
 export const consumersPrefix = 'consumers/';
 export const hostGroupPrefix = 'group/';
+export const revisionsPrefix = 'revisions/';
+export const rolloutPrefix = 'rollout/';
 export const ownerPrefix = 'owner/';
 /** Prefix of the index that maps a group's ID to the name of its latest owner record. */
 export const ownerByGroupPrefix = 'owner-by-group/';
@@ -25,6 +32,7 @@ export const retainedEditsPrefix = 'edits/';
 const decodeService = memoizeParser(serviceRecordCodec.decode);
 const decodeNames = memoizeParser((bytes) => Buffer.from(bytes).toString().split(' '));
 const decodeHostGroup = memoizeParser(hostGroupCodec.decode);
+const decodeRevisions = memoizeParser(serviceRevisionsCodec.decode);
 const decodeOwner = memoizeParser(ownerRecordCodec.decode);
 
 export function readServiceRecord(state: Reader, name: string): ServiceRecord | undefined {
@@ -35,6 +43,19 @@ export function readServiceRecord(state: Reader, name: string): ServiceRecord | 
 export function readConsumerNames(state: Reader, path: string): readonly string[] | undefined {
   const stored = state.get(consumersPrefix + path);
   return stored && decodeNames(stored);
+}
+
+export function readRevisions(state: Reader, service: string): readonly Revision[] {
+  const stored = state.get(revisionsPrefix + service);
+  return stored === undefined ? [] : decodeRevisions(stored).revisions;
+}
+
+export function readRolloutProgress(state: Pick<ReadableState, 'get' | 'rewoundMs'>, service: string): RolloutProgress {
+  const key = rolloutPrefix + service;
+  const stored = state.get(key);
+  if (stored === undefined) return rolloutProgressCodec.initial;
+  const progress = rolloutProgressCodec.decode(stored);
+  return { ...progress, slots: progress.slots.map((slot) => shiftFieldsBack(slot, ['takenMs'], state.rewoundMs(key))) };
 }
 
 export function readHostGroup(state: Reader, name: string): HostGroup | undefined {

@@ -1,3 +1,4 @@
+import { filterRetainedItems, retainedSecretAction } from './retained-items.ts';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import {
   itemsPrefix,
@@ -182,7 +183,9 @@ export async function filterOpenItems(
   items: readonly ContainmentItem[],
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
+  const retained = await filterRetainedItems(runtime, items, call.now);
   const open = await mapYielding(items, async (item) => {
+    if (retained.has(item)) return [item];
     if (!isItemOpen(runtime, item, stableMs)) return [];
     return item.kind === 'revoked-certificate' && (await isPublished(runtime, call, item)) ? [] : [item];
   });
@@ -271,7 +274,10 @@ export async function formatLists(
   items: readonly ContainmentItem[],
   { offset, limit }: Page,
 ): Promise<Record<ListName, json.RemainingList>> {
-  const open = await mapYielding(items, (item) => formatItem(runtime, call, item));
+  const open = await mapYielding(items, (item) => ({
+    ...formatItem(runtime, call, item),
+    ...(item.kind === 'secret' && !isItemOpen(runtime, item, 0) ? { action: retainedSecretAction } : {}),
+  }));
   const select = (name: ListName): json.RemainingList => {
     const list = open.filter(({ kind }) => itemKinds[kind][0] === name);
     list.sort(

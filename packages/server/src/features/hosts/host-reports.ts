@@ -18,6 +18,7 @@ export const reportFields = refuseNulls({
     item: {
       name: textField({ description: 'Name of the service', required: true, max: 64 }),
       version: integerField({ description: 'Version of the definition that the agent delivers', default: 0 }),
+      revision: textField({ description: 'ID of the revision, if the agent takes part in rollouts', max: 16 }),
       ready: booleanField({ description: 'Whether all files are delivered', default: false }),
       error: textField({ description: "The agent's last error", default: '' }),
     },
@@ -25,16 +26,18 @@ export const reportFields = refuseNulls({
 });
 
 /** Returns the host that has logged in for the request's token. The token of one of its services does not count. */
-export function requireCallingHost(runtime: TokenVerifier, call: Call): StoredHost {
+export function findCallingHost(runtime: TokenVerifier, call: Call, identities: Call['state']): StoredHost | undefined {
   const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now, getStore(runtime));
   const name = token?.meta.find(({ key }) => key === 'host')?.value ?? '';
-  const stored = name === '' ? undefined : readHost(call.state, name);
-  const secretId = stored?.links.at(-1)?.principal;
-  if (
-    stored === undefined ||
-    token?.loginMount !== stored.mount ||
-    !token.links.some((link) => link.principal === secretId)
-  )
+  const stored = name === '' ? undefined : readHost(identities, name);
+  if (stored === undefined || token?.loginMount !== stored.mount) return undefined;
+  const secretId = stored.links.at(-1)?.principal;
+  return token.links.some((link) => link.principal === secretId) ? stored : undefined;
+}
+
+export function requireCallingHost(runtime: TokenVerifier, call: Call): StoredHost {
+  const stored = findCallingHost(runtime, call, call.state);
+  if (stored === undefined)
     throw new LockstepError(
       'not-found',
       "the token is not an enrolled host's; run lockstep host invite, and then lockstep agent enroll on the host",
@@ -74,12 +77,13 @@ function sanitizeReport({ agent_version: agentVersion, services }: HostReport): 
     services: services.map((service) => ({
       name: toName(service.name),
       version: service.version,
+      revision: service.revision && toName(service.revision),
       ready: service.ready,
       error: shown.has(service) ? toPrintable(service.error) : service.error && 'see lockstep agent status',
     })),
   };
 }
 
-function toPrintable(text: string): string {
+export function toPrintable(text: string): string {
   return text.slice(0, reportedErrorsMax.length).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
 }

@@ -87,7 +87,8 @@ function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: nu
   };
 }
 
-function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
+/** Returns `enrolled` also for a silent host. */
+export function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
   const listBlocks = (principal: string) =>
     readBlocks(getStore(runtime), principal).filter((block) => block.releasedMs === 0 && !isRetirement(block));
   if (

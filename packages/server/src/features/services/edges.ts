@@ -23,6 +23,7 @@ import { findServiceAlias } from './service-entity.ts';
 import {
   appRoleMount,
   getOwnerRecordPath,
+  getRolloutPath,
   getServicePath,
   getServiceRoleName,
   getSpiffeRolePath,
@@ -102,9 +103,17 @@ export const serviceDependencyEdges: EdgeSupplier = {
       if (alias !== undefined)
         yield { kind: 'depends-on', from: node, to: { kind: 'entity', scope, name: alias.ownerId } };
       yield* iterateNeedEdges(reader, node, service);
+      yield* iterateRolloutEdges(node, service);
     }
   },
 };
+
+/** A service's hosts take their slots with their own tokens. */
+function* iterateRolloutEdges({ scope }: AccessNode, { name, definition }: StoredService): Generator<AccessEdge> {
+  for (const group of listPlaceGroups(definition.runs_on))
+    for (const capability of ['read', 'update'] as const)
+      yield { ...buildDependency({ kind: 'host-group', scope, name: group }, getRolloutPath(name)), capability };
+}
 
 /** The agent of a host sends these requests to fixed paths. */
 function listHostEdges(group: AccessNode): readonly AccessEdge[] {

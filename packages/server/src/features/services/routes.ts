@@ -1,4 +1,5 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
+import { createRolloutRoutes } from '../rollouts/routes.ts';
 import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import {
   bodyField,
@@ -50,9 +51,11 @@ export function createServiceRoutes(runtime: Runtime, diagnosisRoutes: readonly 
     kind: serviceEngine.kind,
     description: serviceEngine.description,
     facts: serviceFacts,
+    standby: { ordinaryWrites: ['services/:name/rollout'] },
     routes: [
       ...createChangeRoutes(runtime),
       ...createReadRoutes(runtime),
+      ...createRolloutRoutes(runtime),
       ...createOwnerRoutes(runtime),
       ...diagnosisRoutes,
     ],

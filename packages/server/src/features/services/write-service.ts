@@ -15,7 +15,7 @@ import { type ParsedService, parseDefinition } from '@lockstep/service/parse-def
 import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
-import { serviceCountKey } from '../../apply/services/records.ts';
+import { readRevisions, serviceCountKey } from '../../apply/services/records.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
@@ -119,8 +119,13 @@ export async function confirmService(
   await expandIfAllowed(requests, parseDefinition(name, service.definition));
   // A token with only a link to the service would become valid again.
   const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(runtime, call, service)] : [];
+  // The caller has reviewed only this version, so no host may keep an earlier one.
+  const revisions = readRevisions(call.state, name).filter((revision) => revision.version === version);
   return {
-    facts: [{ type: 'serviceWritten', ...service, ...authorship }],
+    facts: [
+      { type: 'serviceWritten', ...service, ...authorship },
+      { type: 'revisionsWritten', name, revisions },
+    ],
     parentFacts: revocations,
     events: [buildEvent('write', name)],
     reply: {},

@@ -1,3 +1,6 @@
+import { getServiceRoleName } from '@lockstep/service/names';
+import { listRetainedSecrets } from '../../rollouts/retained-secrets.ts';
+import { getApiPath } from '../../rollouts/revisions.ts';
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -54,10 +57,11 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
     if (known === undefined || isCurrent(use) || (!isCurrent(known) && known.lastMs < use.lastMs))
       readers.set(identifyReader(use), use);
   }
+  const isWaiting = secret === undefined ? undefined : await createRolloutTest(context, located);
   for (const use of readers.values()) {
     await context.pace();
-    if (!isCurrent(use) && !isAuthor(use) && !isContained(context, use) && !(await hasEnded(context, use.caller)))
-      outdated.add(use);
+    const isOutdated = isWaiting?.(use) === true || (!isCurrent(use) && !isAuthor(use));
+    if (isOutdated && !isContained(context, use) && !(await hasEnded(context, use.caller))) outdated.add(use);
   }
   return {
     kind: 'path',
@@ -72,6 +76,18 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
         ? null
         : { version: secret.version, created: formatTime(secret.writtenMs), not_read_by: await outdated.toPage() },
   };
+}
+
+/** Returns a test for the hosts that a rollout keeps at an earlier version. One that failed has also read the current one. */
+async function createRolloutTest(
+  { runtime, call }: ReportContext,
+  { scope, path }: LocatedPath,
+): Promise<(use: Use) => boolean> {
+  const retained = await listRetainedSecrets({ runtime, scope, nowMs: call.now }, (one) => getApiPath(one) === path);
+  const waiting = new Set(
+    retained.flatMap(({ service, hostEntityIds }) => hostEntityIds.map((id) => `${getServiceRoleName(service)} ${id}`)),
+  );
+  return ({ caller }) => listHostIds(caller).some((id) => waiting.has(`${caller.role?.path.split('/').at(-1)} ${id}`));
 }
 
 /** Adds notes that explain why an empty list of callers may not prove that the path is unused. */

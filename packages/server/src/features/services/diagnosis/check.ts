@@ -1,4 +1,5 @@
 // Tests each step of a delivery, without a login and without creating a credential or recording a use.
+import { checkRollout } from '../../rollouts/status.ts';
 import type { ServiceCheck, ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { getOwnerRecordPath } from '@lockstep/service/names';
@@ -32,6 +33,7 @@ export const stepKinds: readonly Kind[] = [
   'database',
   'certificate',
   'peer',
+  'rollout',
   'denial',
 ];
 
@@ -44,7 +46,7 @@ export async function checkService(
   const { runtime, call, service } = context;
   const wants = (...wanted: readonly Kind[]): boolean => wanted.some((kind) => kinds.has(kind));
   const drift = wants('owner', 'derived', 'certificate') ? await findDrift(runtime, call, service) : [];
-  const hosts = wants('place') ? await listGroupHosts(context) : undefined;
+  const hosts = wants('place', 'rollout') ? await listGroupHosts(context) : undefined;
   const login = await resolveLogin(context);
   const unconfirmed = checkAuthors(runtime, call, service);
   const found = [
@@ -59,11 +61,12 @@ export async function checkService(
     ...(await checkNeeds(context, login, kinds)).map((step) => withRoleDrift(step, drift)),
     ...(wants('secret') ? await checkVariables(context) : []),
     ...checkPeers(context),
+    ...(hosts !== undefined && wants('rollout') ? checkRollout(context, hosts) : []),
     ...checkDenials(context, denials),
   ];
   const steps = [
     ...stepKinds.flatMap((kind) => found.filter((step) => step.kind === kind && wants(kind))),
-    ...checkAgents(context, hosts?.items ?? []),
+    ...(wants('place') ? checkAgents(context, hosts?.items ?? []) : []),
   ];
   return { name: service.name, ok: steps.every(({ result }) => result !== 'failed'), steps };
 }

@@ -1,4 +1,5 @@
 // Reports where a service runs, what it holds, and what it was denied.
+import { formatRollout, openRollout } from '../../rollouts/status.ts';
 import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { keepIfAlive, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { getTokenMetadata, getTokenRole } from '@lockstep/auth/token/token-metadata';
@@ -57,7 +58,16 @@ export async function reportStatus(
     notes.add('The access inventory has a gap in the last day, so an instance may have received more than is listed.');
   const denials = formatDenials(context, members.denials, hosts.items, notes);
   const instances = all.slice(0, reportedInstancesMax);
-  return { name: service.name, version: service.version, instances, credentials, denials, notes: [...notes] };
+  const rollout = 'hosts' in place ? { rollout: formatRollout(openRollout(context), hosts) } : {};
+  return {
+    name: service.name,
+    version: service.version,
+    instances,
+    ...rollout,
+    credentials,
+    denials,
+    notes: [...notes],
+  };
 }
 
 /** Returns the activities by the entity of the host, or by the empty string for pods and jobs. */

@@ -1,0 +1,37 @@
+import type { RolloutStatus } from '@lockstep/contract/rollout-reports';
+import { formatLines } from '../access/report-text.ts';
+
+const namedHostsMax = 10;
+
+/** Formats a rollout's state, what it changes, and how to end a halt. */
+export function formatRollout(name: string, rollout: RolloutStatus): string {
+  const { state, halt, newest, starting } = rollout;
+  if (state === 'none')
+    return formatLines([`${name} has no rollout, because no agent delivers it with a reload command.`]);
+  const changes = [
+    { subject: 'the definition', from: starting.version, to: newest.version, command: 'service', target: name },
+    ...Object.entries(starting.secrets).map(([path, from]) => {
+      return { subject: path, from, to: newest.secrets[path] ?? from, command: 'kv', target: path };
+    }),
+  ].filter(({ from, to }) => from !== to);
+  const undo = changes.map(({ command, from, target }) => `lockstep ${command} rollback -version=${from} ${target}`);
+  const remedies = [
+    `Correct the change, or roll it back: ${undo.join('; ') || 'see lockstep kv rollback and lockstep service rollback'}`,
+    `To deliver it to all hosts at once: lockstep service rollout -now ${name}`,
+  ];
+  return formatLines([
+    `The rollout of ${name} is ${state.replace('-', ' ')}.`,
+    halt === null ? '' : `Failed:   ${halt.host}: ${halt.reason}`,
+    ...changes.map(({ subject, from, to }) => `Change:   ${subject}, from version ${from} to ${to || 'a deleted one'}`),
+    formatHosts('Updated: ', rollout.updated),
+    formatHosts('Updating:', rollout.updating),
+    formatHosts('Waiting: ', rollout.waiting),
+    rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
+    ...(halt === null ? [] : remedies),
+  ]);
+}
+
+function formatHosts(label: string, hosts: readonly string[]): string {
+  const rest = hosts.length > namedHostsMax ? ` and ${hosts.length - namedHostsMax} more` : '';
+  return hosts.length === 0 ? '' : `${label} ${hosts.slice(0, namedHostsMax).join(', ')}${rest}`;
+}

@@ -1,0 +1,68 @@
+// The JSON of `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
+import type { ServiceDelivery } from './service-reports.ts';
+
+/** The response to a GET, and to a POST with `now`. */
+export type RolloutStatus = {
+  /** `none` means that no agent with a reload command has delivered the service. */
+  readonly state: 'none' | 'complete' | 'in-progress' | 'halted';
+  readonly newest: RevisionSummary;
+  /** What a starting host receives. */
+  readonly starting: RevisionSummary;
+  readonly halt: { readonly host: string; readonly reason: string } | null;
+  /** The hosts that have a slot. */
+  readonly updating: readonly string[];
+  /** The other hosts, by their last reports. */
+  readonly updated: readonly string[];
+  readonly waiting: readonly string[];
+  /** False if there were too many hosts to read. */
+  readonly has_all_hosts: boolean;
+};
+
+export type RevisionSummary = {
+  readonly id: string;
+  /** The version of the definition. */
+  readonly version: number;
+  /** The version of each KV secret by its path, or 0 if it is missing or deleted. */
+  readonly secrets: { readonly [path: string]: number };
+};
+
+/** The body of a host's POST. It describes the host's state, so it can be repeated. */
+export type RolloutRequest = {
+  /** The ID of the revision that the host runs, apart from a trial. Empty if it has none. */
+  readonly revision: string;
+  /** The ID of the revision for which the host is using its slot, or empty. */
+  readonly trial: string;
+  /** A host sends `failed` until it has returned to `revision`. */
+  readonly result: 'running' | 'passed' | 'failed';
+  readonly error: string;
+};
+
+/** The response to a host's POST. */
+export type RolloutAssignment = {
+  /** True if the host has a slot, and must test the revision. Otherwise it delivers the revision at once. */
+  readonly is_trial: boolean;
+  /** True if the host should ask for a slot once it runs the revision. */
+  readonly is_waiting: boolean;
+  readonly id: string;
+  readonly version: number;
+  /** May be null if the host runs this revision. */
+  readonly delivery: ServiceDelivery | null;
+  readonly secrets: readonly AssignedSecret[];
+  /** False if the service can no longer obtain all that the revision needs. */
+  readonly is_readable: boolean;
+  /** The API paths whose events can change the assignment. */
+  readonly watched: readonly string[];
+  /** Revalidates the assignment, as a read of the same path. */
+  readonly etag: string;
+};
+
+export type AssignedSecret = {
+  /** As the definition writes it. */
+  readonly path: string;
+  readonly api_path: string;
+  /** 0 if the secret is missing or deleted. */
+  readonly version: number;
+  /** The version's creation time, in milliseconds since the Unix epoch. A restore or a deletion can reuse its number. */
+  readonly written_ms: number;
+  readonly is_latest: boolean;
+};

@@ -1,0 +1,97 @@
+// A revision is a version of a service's definition, with the versions of its KV secrets.
+import { hash } from 'node:crypto';
+import { MountId, rootNamespace } from '@lockstep/contract/ids';
+import type { ReadableState } from '@lockstep/contract/state';
+import { isDeletedOrDestroyed, readMetadata } from '@lockstep/engine-kv/records';
+import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { type Need, resolveNeeds } from '@lockstep/service/needs';
+import { parseDefinition } from '@lockstep/service/parse-definition';
+import { listCertificateNames } from '@lockstep/service/pki-role';
+import { ServiceError } from '@lockstep/service/service-error';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { type Revision, revisionCodec, type RevisionSecret } from '../../apply/services/facts.generated.ts';
+import { createMountFinder } from '../../request/mount-finder.ts';
+import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { Scope } from '../../request/scope.ts';
+import type { StoredService } from '../services/read-services.ts';
+
+export interface RolloutContext {
+  readonly runtime: Pick<StateReader, 'state'>;
+  readonly scope: Scope;
+  readonly nowMs: number;
+}
+
+/** Returns the revision of the stored definition and the latest versions. Its ID derives from no secret value. */
+export function buildNewestRevision(context: RolloutContext, service: StoredService): Revision {
+  const { name, definition, version, updatedMs, deliveryJson } = service;
+  const resolved = resolveNeeds(parseDefinition(name, definition), createMountFinder(context.runtime, context.scope));
+  const needs = resolved.filter((need): need is Need => !(need instanceof ServiceError));
+  const secrets = needs.flatMap((need) => (need.kind === 'kv-v2' ? (findLatestVersion(context, need) ?? []) : []));
+  return {
+    ...revisionCodec.initial,
+    id: computeDigest([version, updatedMs, secrets]),
+    version,
+    deliveryJson,
+    secrets,
+    needs: needs.map((need) =>
+      computeDigest([need.apiPath, need.kind === 'certificate' && listCertificateNames(need)]),
+    ),
+  };
+}
+
+export const computeDigest = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
+
+/**
+ * Compares a revision's secret with the state.
+ *
+ * - `pruned`: `max_versions` has removed the version. Nobody decided that, so hosts may keep it.
+ * - `withdrawn`: the version is deleted, destroyed or lost, or a missing secret has been written.
+ */
+export function classifySecret(
+  context: RolloutContext,
+  secret: RevisionSecret,
+): 'latest' | 'superseded' | 'pruned' | 'withdrawn' {
+  const { path, name, version, writtenMs } = secret;
+  const latest = findLatestVersion(context, { path, mount: path.slice(0, -name.length) });
+  if (latest?.mount !== secret.mount) return 'withdrawn';
+  if (latest.version === version && latest.writtenMs === writtenMs) return 'latest';
+  if (version === 0 || latest.createdMs !== secret.createdMs) return 'withdrawn';
+  const versions = readMetadata(getSecretState(context, secret), name)?.versions ?? [];
+  if (version < (versions[0]?.version ?? 0)) return 'pruned';
+  const found = versions.find((one) => one.version === version);
+  return found?.createdMs === writtenMs && !isDeletedOrDestroyed(found, context.nowMs) ? 'superseded' : 'withdrawn';
+}
+
+/** Reports whether hosts must leave a revision without waiting for a slot. */
+export function isWithdrawn(context: RolloutContext, { secrets }: Revision): boolean {
+  return secrets.some((secret) => classifySecret(context, secret) === 'withdrawn');
+}
+
+/** Reports whether a host can still obtain all of a revision. The policy and roles are always those of the newest. */
+export function isReadable(context: RolloutContext, { needs, secrets }: Revision, newest: Revision): boolean {
+  return (
+    needs.every((need) => newest.needs.includes(need)) &&
+    secrets.every((secret) => ['latest', 'superseded'].includes(classifySecret(context, secret)))
+  );
+}
+
+export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;
+
+export const getSecretState = ({ runtime }: RolloutContext, { mount }: Pick<RevisionSecret, 'mount'>): ReadableState =>
+  runtime.state(MountId(mount));
+
+/** Returns undefined unless this cluster serves the mount. */
+function findLatestVersion(context: RolloutContext, need: Pick<Need, 'path' | 'mount'>): RevisionSecret | undefined {
+  const { runtime, scope, nowMs } = context;
+  const { path } = need;
+  const forwarded = scope.id === rootNamespace ? readForwardedMounts(runtime.state(clusterMounts.forwarding)) : [];
+  const found = findMountByPath(runtime.state(scope.mounts.system), path);
+  if (found?.kind !== 'kv' || found.view.path !== need.mount || forwarded.some((one) => path.startsWith(one.path)))
+    return undefined;
+  const [mount, name] = [found.view.id, path.slice(need.mount.length)];
+  const { createdMs = 0, versions = [] } = readMetadata(getSecretState(context, { mount }), name) ?? {};
+  const last = versions.at(-1);
+  const latest = last === undefined || isDeletedOrDestroyed(last, nowMs) ? undefined : last;
+  return { path, mount, name, createdMs, version: latest?.version ?? 0, writtenMs: latest?.createdMs ?? 0 };
+}

@@ -1,0 +1,176 @@
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseEnvFile } from '@lockstep/agent/format/env-file';
+import type { JsonObject } from '@lockstep/client';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { waitUntil } from '../../support/wait.ts';
+import { findHost, type HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
+import type { SecretsCluster } from './secrets-cluster.fixture.ts';
+import { declareService, isReady, runLockstep, startHost, startServiceCluster, waitForService } from './services.fixture.ts';
+
+const folder = createTemporaryFolder('lockstep-rollouts-').path;
+let cluster: SecretsCluster;
+let node: TestNode;
+beforeAll(async () => {
+  cluster = await startServiceCluster();
+  ({ node } = cluster);
+});
+afterAll(() => cluster.close());
+
+/** Stands for a program that loads its variables, and rejects one value. */
+const reload = ['sh', '-c', 'cd "$LOCKSTEP_DIRECTORY"; cat env >> ../../loaded; ! grep -q =bad env'];
+const readLoaded = (machine: HostMachine) => Object.fromEntries(machine.read('loaded').split('\n').flatMap((line) => [...parseEnvFile(line)]));
+const listKeys = (machines: readonly HostMachine[]) => machines.map((one) => readLoaded(one)['KEY']);
+const put = (name: string, data: JsonObject, at = node) =>
+  at.data('POST', `secret/data/shop/${name}`, { data, options: { force: true } });
+const readRollout = (name: string, at = node) => at.data('GET', `sys/services/${name}/rollout`);
+const waitForHalt = (name: string) => expect.poll(() => readRollout(name)).toMatchObject({ state: 'halted', updating: [] });
+
+async function startHosts(name: string, count: number, settings: JsonObject = {}, at = node): Promise<HostMachine[]> {
+  const start = async (_: unknown, index: number): Promise<HostMachine> => {
+    const host = `${name}-${index}`;
+    const machine = await startHost(at, host, { refresh_interval: '1s', services: { [name]: { reload } }, ...settings });
+    onTestFinished(() => machine.agent?.stop());
+    await waitForService(machine, name, isReady);
+    await waitUntil(async () => (await findHost(at, host))?.services[0]?.ready);
+    return machine;
+  };
+  return await Promise.all(Array.from({ length: count }, start));
+}
+
+async function declare(name: string, env: JsonObject = {}, more: JsonObject = {}): Promise<void> {
+  await declareService(node, name, { env: { KEY: `secret/shop/${name}#key`, ...env }, ...more });
+}
+
+it('keeps the last good value of a secret that loses a field, and still replaces a revoked account', async () => {
+  const DB = await cluster.createRole('typo');
+  await put('typo', { key: 'one' });
+  await declare('typo', { DB });
+  for (const machine of await startHosts('typo', 1, { services: ['typo'] })) {
+    const read = () => Object.fromEntries(parseEnvFile(machine.read('run/typo/env')));
+    await put('typo', { kye: 'two' });
+    await waitForService(machine, 'typo', ({ items }) => items.some(({ error }) => error?.includes('"key" is missing')));
+    await machine.agent?.stop();
+    await machine.startAgent();
+    const before = read()['DB_USERNAME'];
+    await cluster.write(`sys/leases/revoke-prefix/${DB}`);
+    await expect.poll(() => read()['DB_USERNAME']).not.toBe(before);
+    expect([read()['KEY'], machine.agent?.status().workloads[0]?.isReady]).toEqual(['one', false]);
+    await put('typo', { key: 'three' });
+    await waitForService(machine, 'typo', (status) => status.isReady && read()['KEY'] === 'three');
+  }
+});
+
+it('stops a bad value at one host, and replaces a revoked account on every host during the halt', async () => {
+  const DB = await cluster.createRole('halt');
+  await put('halt', { key: 'one' });
+  await declare('halt', { DB });
+  const machines = await startHosts('halt', 3);
+  await put('halt', { key: 'bad' });
+  await waitForHalt('halt');
+  expect(listKeys(machines)).toEqual(['one', 'one', 'one']);
+  expect(await runLockstep(node, 'service rollout halt')).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/sh exited with status 1.*kv rollback -version=1 secret\/shop\/halt/s),
+  });
+  expect(await node.data('GET', 'sys/access/path?path=secret/shop/halt')).toMatchObject({
+    current_version: { not_read_by: { total: 3 } },
+  });
+
+  const revoked = machines.map((one) => readLoaded(one)['DB_USERNAME']);
+  await cluster.write(`sys/leases/revoke-prefix/${DB}`);
+  for (const [index, machine] of machines.entries()) {
+    await waitUntil(() => !revoked.includes(readLoaded(machine)['DB_USERNAME']));
+    await cluster.query({ username: readLoaded(machine)['DB_USERNAME'], password: readLoaded(machine)['DB_PASSWORD'] });
+    await machine.agent?.stop();
+    // A reboot also loses the agent's state.
+    if (index > 0) rmSync(join(machine.folder, 'run'), { recursive: true });
+    await machine.startAgent();
+    await waitForService(machine, 'halt', isReady);
+  }
+  expect(listKeys(machines)).toEqual(['one', 'one', 'one']);
+  expect(machines.filter((one) => one.read('loaded').includes('=bad'))).toHaveLength(1);
+
+  expect(await runLockstep(node, 'service rollout -now halt')).toMatchObject({ code: 0 });
+  await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad', 'bad']);
+});
+
+it('follows a failed health check, a correction and a destroyed version without a poll', async () => {
+  await put('events', { key: 'one' });
+  await declare('events');
+  const health = ['sh', '-c', '! grep -q =sick "$LOCKSTEP_DIRECTORY/env"'];
+  const services = { events: { reload, health, health_timeout: '8s' } };
+  const machines = await startHosts('events', 2, { refresh_interval: '1h', services });
+  await put('events', { key: 'sick' });
+  await waitForHalt('events');
+  await put('events', { key: 'three' });
+  await expect.poll(() => readRollout('events')).toMatchObject({ state: 'complete' });
+  expect(listKeys(machines)).toEqual(['three', 'three']);
+  await put('events', { key: 'bad' });
+  await waitForHalt('events');
+  await cluster.write('secret/destroy/shop/events', { versions: [3] });
+  await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad']);
+});
+
+it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {
+  const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
+  await put('moved', { key: 'one' });
+  await declare('moved', { DB }, { peers: ['kept', 'removed'] });
+  const machines = await startHosts('moved', 2);
+  await put('wrong', { key: 'bad' });
+  await declare('moved', { DB, KEY: 'secret/shop/wrong#key' }, { peers: ['kept'] });
+  await waitForHalt('moved');
+  expect(listKeys(machines)).toEqual(['one', 'one']);
+  for (const one of machines)
+    await expect.poll(() => one.read('run/moved/peers')).toBe('spiffe://example.org/service/kept\n');
+  await declare('moved', { DB: other, KEY: 'secret/shop/wrong#key' });
+  await waitForHalt('moved');
+  await cluster.write(`sys/leases/revoke-prefix/${DB}`);
+  for (const one of machines) await expect.poll(() => readLoaded(one)['DB_USERNAME']).toContain('-new-');
+});
+
+it('restarts at most max_parallel hosts together while the leader and a slot holder are killed', async () => {
+  await using three = await TestCluster.start({ nodes: 3 });
+  const leader = await three.waitForLeader();
+  await prepareForServices(leader);
+  await put('kill', { key: 'one' }, leader);
+  await declareService(leader, 'kill', { env: { KEY: 'secret/shop/kill#key' }, rollout: { max_parallel: 2 } });
+  // A restart with the new value lasts until the test creates the host's file `started`.
+  const script = `cd "$LOCKSTEP_DIRECTORY"; grep -q =two env || exit 0; cd ../..
+    echo "+$PWD" >> ${folder}/log; until [ -e started ]; do sleep 0.1; done; echo "-$PWD" >> ${folder}/log`;
+  const settings = { address: three.nodes.map(({ http }) => http), services: { kill: { reload: ['sh', '-c', script] } } };
+  const machines = await startHosts('kill', 5, settings, leader);
+  let peak = 0;
+  const listRestarting = (): readonly HostMachine[] => {
+    const open = new Set<string>();
+    for (const line of existsSync(`${folder}/log`) ? readFileSync(`${folder}/log`, 'utf8').split('\n') : []) {
+      if (line.startsWith('+')) peak = Math.max(peak, open.add(line.slice(1)).size);
+      else open.delete(line.slice(1));
+    }
+    return machines.filter((one) => open.has(one.folder));
+  };
+  const finish = (some: readonly HostMachine[]): void => {
+    for (const one of some) writeFileSync(join(one.folder, 'started'), '');
+  };
+  await put('kill', { key: 'two' }, leader);
+  await expect.poll(listRestarting).toHaveLength(1);
+  finish(listRestarting());
+  await expect.poll(listRestarting).toHaveLength(2);
+  const [killed, ...others] = listRestarting();
+  // A stopped agent kills its command and reports no result.
+  await Promise.all([leader.process.kill(), killed?.agent?.stop()]);
+  finish(others);
+  const next = await three.waitForLeader();
+  for (const updated of [2, 3]) {
+    await expect.poll(() => readRollout('kill', next)).toMatchObject({ updated: { length: updated }, updating: { length: 2 } });
+    await expect.poll(listRestarting).toHaveLength(2);
+    finish(listRestarting().filter((one) => one !== killed));
+  }
+  finish(machines);
+  await killed?.startAgent();
+  await expect.poll(() => readRollout('kill', next)).toMatchObject({ state: 'complete', updated: { length: 5 } });
+  expect([listRestarting(), peak]).toEqual([[], 2]);
+});

@@ -1,0 +1,204 @@
+// The server's side of a rollout. The tests send the requests of the agents.
+import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/contract/rollout-reports';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { Client, listPaths } from '../containment/fleet.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
+import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+
+let node: TestNode;
+let root: Session;
+let team: Session;
+let serviceCount = 0;
+beforeAll(async () => {
+  node = await startTestNode();
+  root = new Session(node, node.rootToken);
+  await prepareNamespace(root);
+  team = await createTeam(root, 'shop', manageServices + rule('secret/data/shop/*', 'read'));
+});
+afterAll(() => node.close());
+
+const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): string =>
+  `${isTrial ? 'try' : 'run'} ${secrets[0]?.version}`;
+
+/** Starts a host. Its functions return the next assignment, such as `try 2` for a slot with version 2 of the secret. */
+async function startHost(service: string, name: string) {
+  const session = await enrollHost(root, name, []);
+  const state = { revision: '', trial: '', etag: '' };
+  const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
+    const response = await session.write(`sys/services/${service}/rollout`, { revision: state.revision, ...request });
+    const assignment = getAt(response, 'data') as RolloutAssignment;
+    Object.assign(state, { [assignment.is_trial ? 'trial' : 'revision']: assignment.id, etag: assignment.etag });
+    await report(session, [{ name: service, revision: state.revision }]);
+    return describeAssignment(assignment);
+  };
+  await send();
+  return {
+    name,
+    session,
+    ask: () => send(),
+    restart: () => send({ revision: '' }),
+    pass: () => send({ revision: state.trial, trial: state.trial, result: 'passed' }),
+    fail: () => send({ trial: state.trial, result: 'failed', error: 'it\u001bcrashed' }),
+    isWoken: async (): Promise<boolean> => {
+      const holders = [{ token: session.token, reads: { [`sys/services/${service}/rollout`]: state.etag } }];
+      return JSON.stringify(await session.write('sys/revalidate', { holders })).includes('/rollout');
+    },
+  };
+}
+
+/** Declares a service whose four hosts run version 1 of its secret. */
+async function startService(settings: object = {}) {
+  const name = `shop-${++serviceCount}`;
+  const [path, secret] = [`sys/services/${name}`, `shop/${name}`];
+  const put = (key: string) => root.write(`secret/data/${secret}`, { data: { key } });
+  const declare = (more: object = {}) =>
+    team.write(path, { owner: 'shop', runs_on: { hosts: 'web' }, env: { A: `secret/${secret}` }, ...settings, ...more });
+  await put('one');
+  await declare();
+  const start = (suffix: string) => startHost(name, `${name}-${suffix}`);
+  const [a, b, c, d] = await Promise.all([start('a'), start('b'), start('c'), start('d')]);
+  const read = async () => (await team.read('data', `${path}/rollout`)) as RolloutStatus;
+  const halt = async (): Promise<void> => {
+    await put('two');
+    expect([await a.ask(), await a.fail(), await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
+  };
+  return { name, path, secret, put, declare, read, halt, a, b, c, d };
+}
+
+test.each([
+  [undefined, 1],
+  ['2', 2],
+  ['26%', 2],
+  ['100%', 3],
+])('the first host goes alone, and then max_parallel %s admits %i', async (limit, count) => {
+  const { put, a, b, c, d } = await startService(limit === undefined ? {} : { rollout: { max_parallel: limit } });
+  await put('two');
+  expect([await a.ask(), await a.ask(), await b.ask(), await c.restart()]).toEqual(['try 2', 'try 2', 'run 1', 'run 1']);
+  expect(await b.isWoken()).toBe(false);
+  expect([await a.pass(), await a.pass(), await b.isWoken()]).toEqual(['run 2', 'run 2', true]);
+  const answers = await Promise.all([b.ask(), c.ask(), d.ask()]);
+  expect(answers.filter((answer) => answer === 'try 2')).toHaveLength(count);
+});
+
+test('a failure halts the revision, fails the check, and a new revision starts again', async () => {
+  const { name, put, halt, read, a, b, c, d } = await startService();
+  await halt();
+  expect([await c.restart(), await b.isWoken()]).toEqual(['run 1', false]);
+  expect((await readCheck(team, name)).steps.filter(({ result }) => result === 'failed')).toMatchObject([
+    { kind: 'rollout', message: `halted by ${a.name}: it crashed` },
+  ]);
+  expect((await readStatus(team, name)).rollout).toMatchObject({ state: 'halted', updated: [] });
+  await put('three');
+  for (const host of [a, b, c, d]) {
+    expect((await read()).state).toBe('in-progress');
+    expect([await host.ask(), await host.pass()]).toEqual(['try 3', 'run 3']);
+  }
+  expect([(await read()).state, (await readCheck(team, name)).ok]).toEqual(['complete', true]);
+});
+
+test('a new revision waits until the failed host has returned to its previous values', async () => {
+  const { put, a, b } = await startService();
+  await put('two');
+  await a.ask();
+  await put('three');
+  expect([await b.ask(), await a.fail(), await b.ask(), await a.ask()]).toEqual(['run 1', 'run 1', 'run 1', 'try 3']);
+});
+
+test.each([
+  [1, 'run 1'],
+  [3, 'run 2'],
+])('after %i of four hosts have passed and one has failed, a starting host must %s', async (count, expected) => {
+  const { put, a, b, c, d } = await startService();
+  await put('two');
+  for (const host of [a, b, c].slice(0, count)) await host.ask().then(host.pass);
+  await d.ask();
+  expect([await d.fail(), await a.ask(), await b.restart()]).toEqual(['run 1', 'run 2', expected]);
+});
+
+test('a removed or contained host loses its slot, and a silent one halts the revision', async () => {
+  const { put, read, a, b, c, d } = await startService();
+  await put('two');
+  await a.ask();
+  await root.write('sys/hosts/groups/web/remove', { name: a.name });
+  expect(await b.ask()).toBe('try 2');
+  await new Client({ node }).block(b.name);
+  expect(await c.ask()).toBe('try 2');
+  node.advance(301_000);
+  await expect.poll(read).toMatchObject({ state: 'halted', halt: { host: c.name } });
+  expect([await d.ask(), await c.pass()]).toEqual(['run 1', 'run 1']);
+});
+
+test.each(['delete', 'destroy'])('%s of the old version ends the wait', async (action) => {
+  const { secret, halt, a, b } = await startService();
+  await halt();
+  await root.write(`secret/${action}/${secret}`, { versions: [1] });
+  expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
+});
+
+test('a secret or service that is created again does not continue the rollout', async () => {
+  const { path, secret, put, declare, halt, read, b } = await startService();
+  await halt();
+  await root.call('DELETE', `secret/metadata/${secret}`);
+  await put('one').then(() => put('two'));
+  expect(await b.ask()).toBe('run 2');
+  await put('three');
+  await team.call('DELETE', path);
+  await declare();
+  expect([(await read()).halt, await b.ask()]).toEqual([null, 'run 3']);
+});
+
+test('running hosts keep a version that max_versions has removed, and starting hosts get the newest', async () => {
+  const { secret, halt, c } = await startService();
+  await root.write(`secret/metadata/${secret}`, { max_versions: 1 });
+  await halt();
+  expect(await c.restart()).toBe('run 2');
+});
+
+test('only an owner skips the slots, and only a host of the service takes one', async () => {
+  const { name, path, halt, a, b } = await startService();
+  await halt();
+  await team.write('sys/services/shop-elsewhere', { owner: 'shop', runs_on: { hosts: 'other' } });
+  const post = (session: Session, target: string, body: { now?: true }) =>
+    node.call('POST', `${target}/rollout`, { token: session.token, body });
+  const [stranger, own] = [await createTeam(root, 'other', manageServices), await logInOnHost(a.session, 'web', name)];
+  for (const session of [a.session, own, stranger]) expect((await post(session, path, { now: true })).status).toBe(403);
+  expect([(await post(own, path, {})).status, (await post(team, path, {})).status]).toEqual([403, 400]);
+  for (const other of ['sys/services/shop-elsewhere', 'sys/services/shop-missing']) {
+    expect((await post(a.session, other, {})).text).toContain('is not that of a host on which the service');
+    expect((await a.session.call('GET', `${other}/rollout`)).status).toBe(403);
+  }
+  await team.write(`${path}/rollout`, { now: true });
+  expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
+});
+
+test('a containment stays open while a host runs an exposed version, even after a dismissal', async () => {
+  const { name, secret, put, halt, a, b, c, d } = await startService();
+  const operator = new Client({ node });
+  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
+  await operator.contain(d.name);
+  await halt();
+  const readOpen = async () => (await operator.readStatus(d.name)).replace;
+  expect((await readOpen()).items).toMatchObject([{ action: expect.stringContaining('A rollout keeps') }]);
+  await operator.ask('sys/containment/dismiss', { principal: d.name, items: [`secret/${secret}`], reason: 'new' });
+  await put('three');
+  for (const host of [a, b, c]) {
+    expect(listPaths(await readOpen())).toEqual([`secret/data/${secret}`]);
+    await host.ask().then(host.pass);
+  }
+  expect(listPaths(await readOpen())).toEqual([]);
+});
+
+test('a version whose number is reused after a restore is a new revision', async () => {
+  const { put, a, b } = await startService();
+  const operator = new Client({ node });
+  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  await put('lost');
+  await a.ask().then(a.pass);
+  await operator.ask('sys/storage/raft/snapshot', bytes);
+  await put('two');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 1', 'try 2', 'run 1']);
+});
