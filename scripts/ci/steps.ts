@@ -224,7 +224,7 @@ const rows: readonly Row[] = [
     suites: { rotation: ['test/rotation'] }, tools: ['go', 'javac'] },
   { name: 'agent', part: 'lifecycle', tier: 'full', limitMinutes: 20,
     summary: 'Feed go-spiffe, Envoy, psql and Spring Boot from the agent while everything rotates',
-    suites: { agent: ['test/agent-story'] }, tools: ['envoy', 'go', 'mvn', 'psql'] },
+    suites: { agent: ['test/agent-story'] }, tools: ['django', 'nginx', 'psycopg', 'envoy', 'go', 'mvn', 'psql'] },
   { name: 'vm', part: 'lifecycle', tier: 'long', limitMinutes: 65, privilege: 'root', buildsRelease: true,
     summary: 'Run the systemd units and the image in a virtual machine',
     suites: { vm: ['test/vm'] },

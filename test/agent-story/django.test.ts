@@ -4,7 +4,14 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { docCommandEnv } from '../docs/page-commands.ts';
-import { declareService, isReady, runLockstep, startHost, startServiceCluster, waitForService } from '../integration/agent/services.fixture.ts';
+import {
+  declareService,
+  isReady,
+  runLockstep,
+  startHost,
+  startServiceCluster,
+  waitForService,
+} from '../integration/agent/services.fixture.ts';
 import type { HostMachine } from '../integration/hosts/enrolled-host.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
@@ -36,7 +43,9 @@ execute_from_command_line(sys.argv)`;
 const stopScript = `[ -e pid ] && kill $(cat pid) && while grep -qs '^State:.[^Z]' /proc/$(cat pid)/status; do sleep 0.05; done; true`;
 
 function findPythonPackage(name: string): string {
-  const found = docCommandEnv.PATH.split(delimiter).map((directory) => join(directory, '../share', name)).find(existsSync);
+  const found = docCommandEnv.PATH.split(delimiter)
+    .map((directory) => join(directory, '../share', name))
+    .find(existsSync);
   if (found === undefined) throw new Error(`run .ci/install-tools FOLDER ${name}`);
   return found;
 }
@@ -111,7 +120,9 @@ test('Django serves every request through a typo, a wrong value, a rollback and 
     expect.poll(() => Promise.all(ports.map(get))).toEqual(ports.map(() => expect.stringMatching(`^200 ${key} v-`)));
   const change = async (line: string, state: string, key: string): Promise<void> => {
     expect(await lockstep(line)).toMatchObject({ code: 0 });
-    await expect.poll(() => node.data('GET', 'sys/services/shop/rollout'), { interval: 500 }).toMatchObject({ state, updating: [] });
+    await expect
+      .poll(() => node.data('GET', 'sys/services/shop/rollout'), { interval: 500 })
+      .toMatchObject({ state, updating: [] });
     await waitForReplicas(key);
   };
   const listStarts = () => machines.map((one) => one.read('starts').trim().replaceAll('\n', ' ')).sort();

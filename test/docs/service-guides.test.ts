@@ -102,6 +102,12 @@ describe('on a host', () => {
     );
   });
 
+  test('a member changes the secret, waits for its rollout, and rolls it back', async () => {
+    expect(await site.follow(readGuide('change-a-secret'))).toContain('The rollout of shop-orders is complete.');
+    await expect.poll(() => site.runOnHost('cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
+    await expect.poll(() => site.run('lockstep service rollout shop-orders')).toContain('complete');
+  });
+
   test('nginx serves its certificate, and then the one of a changed definition', async () => {
     // The simulated systemctl does not wait until nginx listens.
     await site.follow(readGuide('nginx').replace('curl -sS', 'curl -sS --retry 30 --retry-connrefused'));

@@ -133,10 +133,11 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
     ...(await measure('cold_start', () => phases.start(logins))),
     ...(await measure('changed_secret', () => phases.changeSecret())),
     ...(await measure('steady', () => phases.renew())),
-    ...(options.kind === 'services' && options.reloads > 0 && {
-      ...(await measure('bad_secret', () => phases.haltRollouts(options))),
-      ...(await measure('halted', () => phases.renew())),
-    }),
+    ...(options.kind === 'services' &&
+      options.reloads > 0 && {
+        ...(await measure('bad_secret', () => phases.haltRollouts(options))),
+        ...(await measure('halted', () => phases.renew())),
+      }),
     ...(await measure('killed_leader', () => phases.killLeader())),
     ...(await measure('taint', () => phases.taint())),
     machine: describeMachine(),
@@ -293,7 +294,10 @@ async function enrollHosts(
 ): Promise<readonly AgentLogin[]> {
   await prepareTeam(await cluster.waitForLeader());
   for (let index = 0; index < groups; index++) await declareServices(root, `group-${index}`);
-  return await createLogins(agents, async (name, index) => ({ ...(await enrollHost(root, `group-${index % groups}`, name)), reloads }));
+  return await createLogins(agents, async (name, index) => ({
+    ...(await enrollHost(root, `group-${index % groups}`, name)),
+    reloads,
+  }));
 }
 
 async function createLogins(

@@ -53,7 +53,13 @@ function writeConfig(folder: string, { name, roleId, secretId, services = [], re
   return {
     ...parseAgentConfig(text, join(folder, 'agent.yaml')),
     // The parser would run getent for each service.
-    services: services.map((service, index) => ({ name: service, service, access: { kind: 'agent' }, hasTokenFile: true, reload: index < reloads ? reload : undefined })),
+    services: services.map((service, index) => ({
+      name: service,
+      service,
+      access: { kind: 'agent' },
+      hasTokenFile: true,
+      reload: index < reloads ? reload : undefined,
+    })),
   };
 }
 

@@ -9,7 +9,14 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { findHost, type HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
-import { declareService, isReady, runLockstep, startHost, startServiceCluster, waitForService } from './services.fixture.ts';
+import {
+  declareService,
+  isReady,
+  runLockstep,
+  startHost,
+  startServiceCluster,
+  waitForService,
+} from './services.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-rollouts-').path;
 let cluster: SecretsCluster;
@@ -22,17 +29,28 @@ afterAll(() => cluster.close());
 
 /** Stands for a program that loads its variables, and rejects one value. */
 const reload = ['sh', '-c', 'cd "$LOCKSTEP_DIRECTORY"; cat env >> ../../loaded; ! grep -q =bad env'];
-const readLoaded = (machine: HostMachine) => Object.fromEntries(machine.read('loaded').split('\n').flatMap((line) => [...parseEnvFile(line)]));
+const readLoaded = (machine: HostMachine) =>
+  Object.fromEntries(
+    machine
+      .read('loaded')
+      .split('\n')
+      .flatMap((line) => [...parseEnvFile(line)]),
+  );
 const listKeys = (machines: readonly HostMachine[]) => machines.map((one) => readLoaded(one)['KEY']);
 const put = (name: string, data: JsonObject, at = node) =>
-  at.data('POST', `secret/data/shop/${name}`, { data, options: { force: true } });
+  at.data('POST', `secret/data/shop/${name}`, { data });
 const readRollout = (name: string, at = node) => at.data('GET', `sys/services/${name}/rollout`);
-const waitForHalt = (name: string) => expect.poll(() => readRollout(name)).toMatchObject({ state: 'halted', updating: [] });
+const waitForHalt = (name: string) =>
+  expect.poll(() => readRollout(name)).toMatchObject({ state: 'halted', updating: [] });
 
 async function startHosts(name: string, count: number, settings: JsonObject = {}, at = node): Promise<HostMachine[]> {
   const start = async (_: unknown, index: number): Promise<HostMachine> => {
     const host = `${name}-${index}`;
-    const machine = await startHost(at, host, { refresh_interval: '1s', services: { [name]: { reload } }, ...settings });
+    const machine = await startHost(at, host, {
+      refresh_interval: '1s',
+      services: { [name]: { reload } },
+      ...settings,
+    });
     onTestFinished(() => machine.agent?.stop());
     await waitForService(machine, name, isReady);
     await waitUntil(async () => (await findHost(at, host))?.services[0]?.ready);
@@ -52,7 +70,9 @@ it('keeps the last good value of a secret that loses a field, and still replaces
   for (const machine of await startHosts('typo', 1, { services: ['typo'] })) {
     const read = () => Object.fromEntries(parseEnvFile(machine.read('run/typo/env')));
     await put('typo', { kye: 'two' });
-    await waitForService(machine, 'typo', ({ items }) => items.some(({ error }) => error?.includes('"key" is missing')));
+    await waitForService(machine, 'typo', ({ items }) =>
+      items.some(({ error }) => error?.includes('"key" is missing')),
+    );
     await machine.agent?.stop();
     await machine.startAgent();
     const before = read()['DB_USERNAME'];
@@ -141,7 +161,10 @@ it('restarts at most max_parallel hosts together while the leader and a slot hol
   // A restart with the new value lasts until the test creates the host's file `started`.
   const script = `cd "$LOCKSTEP_DIRECTORY"; grep -q =two env || exit 0; cd ../..
     echo "+$PWD" >> ${folder}/log; until [ -e started ]; do sleep 0.1; done; echo "-$PWD" >> ${folder}/log`;
-  const settings = { address: three.nodes.map(({ http }) => http), services: { kill: { reload: ['sh', '-c', script] } } };
+  const settings = {
+    address: three.nodes.map(({ http }) => http),
+    services: { kill: { reload: ['sh', '-c', script] } },
+  };
   const machines = await startHosts('kill', 5, settings, leader);
   let peak = 0;
   const listRestarting = (): readonly HostMachine[] => {
@@ -165,7 +188,9 @@ it('restarts at most max_parallel hosts together while the leader and a slot hol
   finish(others);
   const next = await three.waitForLeader();
   for (const updated of [2, 3]) {
-    await expect.poll(() => readRollout('kill', next)).toMatchObject({ updated: { length: updated }, updating: { length: 2 } });
+    await expect
+      .poll(() => readRollout('kill', next))
+      .toMatchObject({ updated: { length: updated }, updating: { length: 2 } });
     await expect.poll(listRestarting).toHaveLength(2);
     finish(listRestarting().filter((one) => one !== killed));
   }

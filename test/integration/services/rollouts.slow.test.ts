@@ -56,7 +56,13 @@ async function startService(settings: object = {}) {
   const [path, secret] = [`sys/services/${name}`, `shop/${name}`];
   const put = (key: string) => root.write(`secret/data/${secret}`, { data: { key } });
   const declare = (more: object = {}) =>
-    team.write(path, { owner: 'shop', runs_on: { hosts: 'web' }, env: { A: `secret/${secret}` }, ...settings, ...more });
+    team.write(path, {
+      owner: 'shop',
+      runs_on: { hosts: 'web' },
+      env: { A: `secret/${secret}` },
+      ...settings,
+      ...more,
+    });
   await put('one');
   await declare();
   const start = (suffix: string) => startHost(name, `${name}-${suffix}`);
@@ -77,7 +83,12 @@ test.each([
 ])('the first host goes alone, and then max_parallel %s admits %i', async (limit, count) => {
   const { put, a, b, c, d } = await startService(limit === undefined ? {} : { rollout: { max_parallel: limit } });
   await put('two');
-  expect([await a.ask(), await a.ask(), await b.ask(), await c.restart()]).toEqual(['try 2', 'try 2', 'run 1', 'run 1']);
+  expect([await a.ask(), await a.ask(), await b.ask(), await c.restart()]).toEqual([
+    'try 2',
+    'try 2',
+    'run 1',
+    'run 1',
+  ]);
   expect(await b.isWoken()).toBe(false);
   expect([await a.pass(), await a.pass(), await b.isWoken()]).toEqual(['run 2', 'run 2', true]);
   const answers = await Promise.all([b.ask(), c.ask(), d.ask()]);

@@ -70,7 +70,10 @@ export const workload: Workload = {
 const putSecret = ({ write }: World, name: string, version: number): Promise<unknown> =>
   write(`roll-kv/data/${name}`, { data: { version }, options: { cas: version - 1 } });
 
-async function complete({ limit, replicas, send, compete, requireVersion }: Deployment, version: number): Promise<void> {
+async function complete(
+  { limit, replicas, send, compete, requireVersion }: Deployment,
+  version: number,
+): Promise<void> {
   await send(await compete('first-alone', 1), 'passed');
   for (let waiting = replicas.length - 1; waiting > 0; waiting -= limit)
     await send(await compete('max-parallel', Math.min(limit, waiting)), 'passed');
@@ -117,6 +120,10 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
       check(rule, holders.length === count);
       return holders;
     },
-    requireVersion: (rule, version) => check(rule, replicas.every((replica) => replica.version === version)),
+    requireVersion: (rule, version) =>
+      check(
+        rule,
+        replicas.every((replica) => replica.version === version),
+      ),
   };
 }

@@ -177,7 +177,11 @@ class RunningService implements Workload {
     // The two requests share a batch. Only the read finds out that the service has been deleted.
     const [read, exchange] = await Promise.allSettled([this.#read(signal), rollout.exchange(signal)]);
     if (read.status === 'rejected') throw read.reason;
-    if (exchange.status === 'rejected') throw exchange.reason;
+    if (exchange.status === 'rejected') {
+      // A removed peer must not wait for the rollout.
+      if (read.value.revision !== undefined) await this.#apply(read.value, signal);
+      throw exchange.reason;
+    }
     const client = this.#running?.workload.session ?? this.#firstSession;
     assert(client !== undefined, 'a session has read the definition');
     await rollout.follow(client, (revision) => this.#apply({ ...read.value, revision }, signal), signal);

@@ -63,7 +63,12 @@ export function createRolloutRoutes(runtime: Runtime): readonly Route<ServiceFac
       // Hosts learn here that a version is deleted.
       allowedWhenDiskFull: true,
       handle: (call, { name, now, ...request }) =>
-        now ? skipSlots(runtime, call, name) : assignRevision(runtime, call, name, { ...request, result: results.find((one) => one === request.result) ?? 'running' }),
+        now
+          ? skipSlots(runtime, call, name)
+          : assignRevision(runtime, call, name, {
+              ...request,
+              result: results.find((one) => one === request.result) ?? 'running',
+            }),
     }),
   ];
 }
@@ -92,7 +97,9 @@ async function skipSlots(runtime: Runtime, call: Call, name: string): Promise<De
   const rollout = openRollout(context);
   rollout.skipSlots();
   const reply = { data: formatRollout(rollout, hosts) };
-  const facts = rollout.isUsed ? rollout.listFacts() : [];
+  if (!rollout.isUsed) return { reply };
+  // Without hosts, each later change would wait forever. The next host to ask starts with the newest revision.
+  const facts: readonly ServiceFact[] = listParticipants(hosts.items).length === 0 ? [{ type: 'revisionsWritten', name, revisions: [] }] : rollout.listFacts();
   return facts.length === 0 ? { reply } : { facts, events: [buildEvent(name)], reply };
 }
 
