@@ -31,7 +31,9 @@ export function fingerprintValues(state: ReadableState, name: string): string {
 export function hasOnlyNewValues(state: ReadableState, name: string, fingerprint: string, version?: number): boolean {
   const [values = '', salt = name] = fingerprint.split('\n');
   const [writtenMs, count, ...exposed] = values.split(' ');
-  const current = readMetadata(state, followMoves(state, name))?.versions.findLast((one) => one.version === (version ?? one.version));
+  const current = readMetadata(state, followMoves(state, name))?.versions.findLast(
+    (one) => one.version === (version ?? one.version),
+  );
   if (current === undefined || current.createdMs < Number(writtenMs)) return false;
   const hashes = hashVersions(state, name, [current], salt)?.[0] ?? [];
   return hashes.length >= Math.max(1, Number(count)) && new Set(hashes).isDisjointFrom(new Set(exposed));

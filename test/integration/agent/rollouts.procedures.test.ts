@@ -37,8 +37,7 @@ const readLoaded = (machine: HostMachine) =>
       .flatMap((line) => [...parseEnvFile(line)]),
   );
 const listKeys = (machines: readonly HostMachine[]) => machines.map((one) => readLoaded(one)['KEY']);
-const put = (name: string, data: JsonObject, at = node) =>
-  at.data('POST', `secret/data/shop/${name}`, { data });
+const put = (name: string, data: JsonObject, at = node) => at.data('POST', `secret/data/shop/${name}`, { data });
 const readRollout = (name: string, at = node) => at.data('GET', `sys/services/${name}/rollout`);
 const waitForHalt = (name: string) =>
   expect.poll(() => readRollout(name)).toMatchObject({ state: 'halted', updating: [] });

@@ -19,8 +19,12 @@ export async function filterRetainedItems(
   nowMs: number,
 ): Promise<ReadonlySet<ContainmentItem>> {
   const toKey = ({ mount, name }: Pick<RevisionSecret, 'mount' | 'name'>): string => `${mount} ${name}`;
-  const secrets = items.filter(({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine.kind === 'kv');
-  const byKey = Map.groupBy(secrets, ({ mount, name }) => toKey({ mount, name: followMoves(getScanState(runtime, MountId(mount)), name) }));
+  const secrets = items.filter(
+    ({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine.kind === 'kv',
+  );
+  const byKey = Map.groupBy(secrets, ({ mount, name }) =>
+    toKey({ mount, name: followMoves(getScanState(runtime, MountId(mount)), name) }),
+  );
   const retained = new Set<ContainmentItem>();
   for (const id of new Set(secrets.map(({ namespace }) => namespace))) {
     const scope = findScope(runtime, NamespaceId(id));

@@ -99,7 +99,10 @@ async function skipSlots(runtime: Runtime, call: Call, name: string): Promise<De
   const reply = { data: formatRollout(rollout, hosts) };
   if (!rollout.isUsed) return { reply };
   // Without hosts, each later change would wait forever. The next host to ask starts with the newest revision.
-  const facts: readonly ServiceFact[] = listParticipants(hosts.items).length === 0 ? [{ type: 'revisionsWritten', name, revisions: [] }] : rollout.listFacts();
+  const facts: readonly ServiceFact[] =
+    listParticipants(hosts.items).length === 0
+      ? [{ type: 'revisionsWritten', name, revisions: [] }]
+      : rollout.listFacts();
   return facts.length === 0 ? { reply } : { facts, events: [buildEvent(name)], reply };
 }
 
