@@ -225,6 +225,19 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="LockstepSecretRotationOverdue", job="a"}', value: 1 }
+  - name: a failing or unchecked service raises an alert; a warning or a short failure does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_services{job="a", result="failed"}', values: 1+0x20 }
+      - { series: 'lockstep_services{job="b", result="unchecked"}', values: 1+0x20 }
+      - { series: 'lockstep_services{job="c", result="warning"}', values: 1+0x20 }
+      - { series: 'lockstep_services{job="c", result="failed"}', values: 0+0x14 1+0x5 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="LockstepServiceFailing", job="a"}', value: 1 }
+          - { labels: '{alertname="LockstepServiceFailing", job="b"}', value: 1 }
   - name: a missed backup raises an alert; a recent one counts even if its node is gone
     interval: 5m
     # The test's clock starts at 0, so earlier saves have negative times. -90000 is 25 hours earlier.

@@ -246,6 +246,13 @@ groups:
         annotations:
           summary: 'KV secrets of {{ $labels.job }} are overdue for rotation'
           description: '`lockstep doctor` names them. See "Overdue secrets" in docs/operations/monitoring.md.'
+      - alert: LockstepServiceFailing
+        expr: max by (job) (lockstep_services{result=~"failed|unchecked"}) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'services of {{ $labels.job }} fail their check, or cannot be checked'
+          description: '`lockstep doctor` names them. See "Failing services" in docs/operations/monitoring.md.'
       - alert: LockstepClockSkew
         expr: abs(lockstep_raft_clock_offset_seconds) > 10 or abs(lockstep_cluster_time_lead_seconds) > 10
         for: 10m

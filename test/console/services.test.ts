@@ -116,10 +116,10 @@ describe("a developer with only her team's policy", () => {
   browserTest('finds her service, sees why it was denied, and adds the missing secret', async (page) => {
     await logInAsOwner(page);
     const mine = getRegion(page, 'My services');
-    await waitForRow(mine, /^shop-orders .* Failed secret\/shop\/stripe: the secret does not exist$/);
+    await waitForRow(mine, /^shop-orders .* Failed secret secret\/shop\/stripe: the secret does not exist$/);
     expect(await page.locator('main').getByRole('link').allInnerTexts()).toEqual([
-      'shop-deploy',
       'shop-orders',
+      'shop-deploy',
       'shop-web',
     ]);
     await follow(mine, 'shop-orders');
@@ -194,12 +194,12 @@ describe("a developer with only her team's policy", () => {
   });
 });
 
-browserTest("lists a developer's services before 1,000 others, and checks only the visible ones", async (page) => {
+browserTest("lists a developer's services before 1,000 others, without a request for each", async (page) => {
   for (let id = 0; id < 1_000; id += 1) await write(`sys/services/app-${id}`, { owner: 'billing', runs_on: job });
   await write('sys/policies/acl/viewer', { policy: 'path "sys/services/*" { capabilities = ["read"] }' });
   await write(`auth/userpass/users/${owner.username}`, { token_policies: 'viewer' });
-  const checked = new Set<string>();
-  page.on('request', (request) => request.url().includes('/check') && checked.add(request.url()));
+  const checked = new Set<object>();
+  page.on('request', (request) => /\/check|service-health/.test(request.url()) && checked.add(request));
   await logInAsOwner(page);
   expect(await page.getByRole('heading', { level: 2 }).allInnerTexts()).toEqual([
     'My services 5',

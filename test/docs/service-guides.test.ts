@@ -123,6 +123,12 @@ describe('on a host', () => {
     expect(output).toMatch(/web-1 .* ready/);
   });
 
+  test('the history names the authors, and a rollback succeeds', async () => {
+    expect(await site.followAsAdministrator(readSections('history', /^(# See|Policies)/))).toMatch(
+      /Version 1, created .*ann.*Success!/s,
+    );
+  });
+
   test("removing the host drops its service's account", async () => {
     const [account] = await listAccounts();
     await site.followAsAdministrator(readSections('prepare', /^Remove/));

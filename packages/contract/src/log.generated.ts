@@ -59,6 +59,16 @@ export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = wi
   isFromResult: wire.bool(4),
 });
 
+export interface TransactionAuthor {
+  /** The token's display name. */
+  readonly actor: string;
+  readonly entityId: string;
+}
+export const transactionAuthorCodec: wire.MessageCodec<TransactionAuthor> = wire.message({
+  actor: wire.text(1),
+  entityId: wire.text(2),
+});
+
 /** The changes made by one request, applied atomically. */
 export interface Transaction {
   /** Preconditions. They are checked against the state that results from all earlier transactions. */
@@ -76,6 +86,8 @@ export interface Transaction {
    * if the time has been set back since.
    */
   readonly decidedMs: number;
+  /** Who sent the request. Absent for a background job, or if no fact can change an object that has a history. */
+  readonly author: TransactionAuthor | undefined;
 }
 export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
   expects: wire.repeatedEmbed(1, expectCodec),
@@ -83,6 +95,7 @@ export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
   idempotency: wire.embed(3, idempotencyRequestCodec),
   restoredIndex: wire.uint(4),
   decidedMs: wire.uint(5),
+  author: wire.embed(6, transactionAuthorCodec),
 });
 
 /** A restore from a saved snapshot. A node that lacks the file fetches it from a peer before applying later entries. */

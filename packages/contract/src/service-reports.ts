@@ -49,7 +49,7 @@ export type ServiceFile = { readonly [key: string]: string | readonly string[] |
 /** `GET sys/services/NAME`. The service's own token may read it. */
 export type Service = ServiceDefinition & {
   readonly name: string;
-  /** Starts at 1, and increases with each change of the definition or of `delivery`. */
+  /** Increases with each change of the definition or of `delivery`. It starts at 1, or continues a deleted service's history. */
   readonly version: number;
   readonly updated_time: string;
   /** The API paths of the objects that belong to the service alone. */
@@ -137,6 +137,30 @@ export type ServiceCheckStep = {
   readonly missing_secret?: { readonly mount: string; readonly path: string; readonly fields: readonly string[] };
   /** The names of a KV secret's fields, if the caller may read the secret or its subkeys. */
   readonly field_names?: readonly string[];
+};
+
+/** `GET sys/service-health`, with `offset`, `limit` and `include_child_namespaces`. */
+export type ServiceHealth = {
+  readonly counts: { readonly [result in ServiceResult['result']]: number };
+  /** The sum of the counts. */
+  readonly total: number;
+  /** One page, in the order `failed`, `unchecked`, `warning`, `ok`. */
+  readonly services: readonly ServiceResult[];
+  /** True if the time ran out before each service had a result. Repeating the request continues. */
+  readonly pending: boolean;
+  /** True if there are so many services that some child namespaces were left out. */
+  readonly truncated: boolean;
+};
+
+export type ServiceResult = {
+  /** Empty, or the path of a child namespace with its final slash. */
+  readonly namespace: string;
+  readonly name: string;
+  readonly result: ServiceCheckStep['result'] | 'unchecked';
+  /** The first problem, or empty. */
+  readonly message: string;
+  /** At most five minutes ago. */
+  readonly checked_time: string | null;
 };
 
 /** `GET sys/services/NAME/status`. */

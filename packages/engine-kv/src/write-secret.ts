@@ -1,3 +1,4 @@
+import { nameAuthor } from '@lockstep/contract/author';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
@@ -72,10 +73,7 @@ function findReadableData({ state, now }: Call, path: string, version: number): 
 }
 
 function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author | undefined {
-  if (caller === undefined) return undefined;
-  // The readers of a secret must not learn the principals of an ancestor namespace.
-  if (caller.isFromOtherNamespace === true) return { actor: '(ancestor namespace)', entityId: '', operation };
-  return { actor: caller.displayName, entityId: caller.entityId, operation };
+  return caller && { ...nameAuthor(caller), operation };
 }
 
 function decideWrite(

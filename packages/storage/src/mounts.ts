@@ -11,6 +11,8 @@ export type NamespaceMounts = {
   readonly identity: MountId;
   /** Services and host groups. */
   readonly service: MountId;
+  /** Earlier versions of services, policies, groups, owner records and access rules. */
+  readonly history: MountId;
   /** The mount table. */
   readonly system: MountId;
 };
@@ -63,6 +65,7 @@ export function getNamespaceMounts(namespace: NamespaceId): NamespaceMounts {
     cubbyhole: qualifyMountId(namespace, 'cubbyhole'),
     identity: qualifyMountId(namespace, 'identity'),
     service: qualifyMountId(namespace, 'service'),
+    history: qualifyMountId(namespace, 'history'),
     system: qualifyMountId(namespace, 'sys'),
   };
 }

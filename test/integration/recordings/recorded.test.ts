@@ -117,6 +117,7 @@ describe('the set of recordings', () => {
     'namespace',
     'uses',
     'service',
+    'history',
   ];
   // KV version 1 shares the mount type and facts of `kv`.
   const registeredKinds = Object.values(engines).flatMap(({ class: engineClass, kind }) =>

@@ -41,7 +41,7 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { serviceCertificateFacts, serviceScenarioFacts } from './service-scenario.fixture.ts';
+import { historyScenarioFact, serviceCertificateFacts, serviceScenarioFacts } from './service-scenario.fixture.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
@@ -131,6 +131,7 @@ export class BackwardCompatibilityScenario {
       facts: [...containmentScenarioFacts, ...hostScenarioFacts, ...accessGrantScenarioFacts],
     });
     await this.#recordFacts({ facts: serviceScenarioFacts });
+    await this.#recordFacts({ facts: [historyScenarioFact] });
     await runMfaScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) =>

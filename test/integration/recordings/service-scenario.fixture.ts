@@ -1,4 +1,5 @@
 import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
+import { historyFacts } from '@lockstep/server/apply/history/facts.generated';
 import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -66,3 +67,9 @@ export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFa
   factVersion: newestFactVersion,
   fact: serviceFacts.encode(fact),
 }));
+
+export const historyScenarioFact: FactRecord = {
+  mount: rootNamespaceMounts.history,
+  factVersion: newestFactVersion,
+  fact: historyFacts.encode({ type: 'historyExpired', untilMs: 4_000_000_000_000 }),
+};

@@ -69,7 +69,7 @@ export class Agent {
     readonly report?: ItemHealth;
   };
   readonly #cleanup: RefreshLoop;
-  readonly #reports: RefreshLoop | undefined;
+  readonly #reports: Pick<RefreshLoop, 'stop'> | undefined;
   readonly #stopping = new AbortController();
   #reloading: Promise<void> = Promise.resolve();
 
@@ -106,7 +106,7 @@ export class Agent {
       error,
       failures,
     }));
-    const workloads = [...this.#workloads.values()].map(({ workload }) => workload.status());
+    const workloads = [...this.#workloads.values()].map(({ workload }) => readStatus(workload));
     return { items: [this.#host.status(), ...own], workloads, isLoggedIn: this.#host.isLoggedIn };
   }
 
@@ -114,7 +114,7 @@ export class Agent {
   listServiceReports(): readonly HostServiceReport[] {
     return [...this.#workloads.values()].flatMap(({ spec, workload }) => {
       if (!('service' in spec)) return [];
-      const { service, isReady, items } = workload.status();
+      const { service, isReady, items } = readStatus(workload);
       const failed = items.find(({ error }) => error !== undefined);
       const error = failed === undefined ? '' : `${failed.name}: ${failed.error}`;
       return [
@@ -183,6 +183,13 @@ export class Agent {
     await Promise.allSettled([...stops, this.#cleanup.stop(), this.#reports?.stop()]);
     await this.#host.stop();
   }
+}
+
+/** A program whose reload fails does not use the delivered files, so its workload is not ready. */
+function readStatus(workload: Workload): AgentStatus['workloads'][number] {
+  const status = workload.status();
+  const isFailing = status.items.some(({ name, error }) => name === 'reload' && error !== undefined);
+  return { ...status, isDelivered: status.isReady, isReady: status.isReady && !isFailing };
 }
 
 /**

@@ -8,17 +8,34 @@ import {
   hostReportBurst,
   hostReportCheckIntervalMs,
   hostReportIntervalMs,
+  lastReportTimeoutMs,
   reportedErrorLengthMax,
   urgentHostReportIntervalMs,
 } from './limits.ts';
 
-/** Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise at a fixed interval. */
-export function startHostReports(session: Requester, health: ItemHealth, getReport: () => HostReport): RefreshLoop {
+/**
+ * Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise at a fixed interval. `stop` tries once
+ * to report that no service is ready.
+ */
+export function startHostReports(
+  session: Requester,
+  health: ItemHealth,
+  getReport: () => HostReport,
+): Pick<RefreshLoop, 'stop'> {
   const send = createReportSender(session);
-  return health.startLoop("report the host's state", async (signal) => {
+  const loop = health.startLoop("report the host's state", async (signal) => {
     await send(getReport(), performance.now(), signal);
     return hostReportCheckIntervalMs;
   });
+  const stop = async (): Promise<void> => {
+    await loop.stop();
+    const report = getReport();
+    const services = report.services.map((one) => ({ ...one, ready: false, error: 'the agent has stopped' }));
+    if (services.length === 0) return;
+    const options = { signal: AbortSignal.timeout(lastReportTimeoutMs), idempotencyKeys: 'none' } as const;
+    await session.request('write', 'sys/hosts/self', { ...report, services }, options);
+  };
+  return { stop };
 }
 
 /** Returns a function that sends a report if one is due. `nowMs` is monotonic. Calls must not overlap. */

@@ -20,3 +20,5 @@ export const firstErrorReportWaitMsMax = 15_000;
 export const hostReportCheckIntervalMs = 1_000;
 /** Length of an error in a host's report. The server keeps no more. */
 export const reportedErrorLengthMax = 400;
+/** Time limit for the report that the agent has stopped, so that an outage does not delay a shutdown. */
+export const lastReportTimeoutMs = 2_000;

@@ -7,7 +7,8 @@ import { controlTimeoutMs, metricsCacheMs, metricsConnectionsMax } from './limit
 export interface AgentStatus {
   /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */
   readonly items: readonly ItemStatus[];
-  readonly workloads: readonly WorkloadStatus[];
+  /** `isDelivered` is true if a workload is ready, apart from its reload command. */
+  readonly workloads: readonly (WorkloadStatus & { readonly isDelivered?: boolean })[];
   /** Undefined for the CSI driver, which has no login of its own. */
   readonly isLoggedIn?: boolean;
 }
@@ -48,7 +49,11 @@ function formatMetrics(status: AgentStatus): string {
     expiresMs === undefined ? [] : [[labels, expiresMs / 1_000]],
   );
   return [
-    formatFamily('lockstep_agent_workload_ready', 'Whether every file is delivered and none has expired.', ready),
+    formatFamily(
+      'lockstep_agent_workload_ready',
+      'Whether every file is delivered, none has expired, and the reload has not failed.',
+      ready,
+    ),
     formatFamily('lockstep_agent_expiry_timestamp_seconds', 'When a certificate, token or lease expires.', expiries),
     formatFamily(
       'lockstep_agent_failing',

@@ -7,7 +7,7 @@ import type { AgentStatus } from './metrics.ts';
 
 /**
  * Returns the status of the agent that uses `directory`, or undefined if none is running. It first waits up to `waitMs` until the
- * agent runs and the workloads are ready.
+ * agent runs and the workloads have their files.
  *
  * @param options.names - Selects workloads. If it is empty, all are selected.
  * @param options.required - The workloads that the agent must have before the wait ends. By default, `names`.
@@ -28,13 +28,21 @@ export async function readAgentStatus(
     const isReady =
       status !== undefined &&
       required.every((name) => workloads.some((one) => one.name === name)) &&
-      isAgentReady({ ...status, workloads });
+      isAgentReady({ ...status, workloads }, { ignoresReload: true });
     if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };
     await sleep(controlPollIntervalMs);
   }
 }
 
-/** Reports whether every workload is ready. An agent without workloads is ready once its host has logged in. */
-export function isAgentReady({ workloads, isLoggedIn = true }: AgentStatus): boolean {
-  return workloads.length === 0 ? isLoggedIn : workloads.every(({ isReady }) => isReady);
+/**
+ * Reports whether every workload is ready. An agent without workloads is ready once its host has logged in.
+ *
+ * @param ignoresReload - True for a wait before a program's start, because a reload can fail until the program runs.
+ */
+export function isAgentReady(
+  { workloads, isLoggedIn = true }: AgentStatus,
+  { ignoresReload }: { readonly ignoresReload: boolean },
+): boolean {
+  if (workloads.length === 0) return isLoggedIn;
+  return workloads.every(({ isReady, isDelivered = false }) => isReady || (ignoresReload && isDelivered));
 }

@@ -2,6 +2,7 @@
 
 export const entityPrefix = 'entity/';
 export const groupPrefix = 'group/';
+export const membersPrefix = 'members/';
 export const aliasPrefix = 'alias/';
 
 export function entityStorageKey(id: string): string {
@@ -77,7 +78,7 @@ export function groupMembershipsStorageKey(memberId: string): string {
  * memberships that logins created earlier.
  */
 export function groupMembersPrefix(groupId: string): string {
-  return `members/${groupId}/`;
+  return `${membersPrefix}${groupId}/`;
 }
 
 export const oidcConfigStorageKey = 'oidc-config';

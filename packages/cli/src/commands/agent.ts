@@ -36,7 +36,7 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     ['lockstep agent status', 'lockstep agent status -wait=60s orders'],
   )
     .argument('[workloads...]', 'the workloads or services to show (default: all)')
-    .option('--wait <duration>', 'first wait this long for the workloads to be ready')
+    .option('--wait <duration>', 'first wait this long for the workloads to be ready; ignores a failing reload')
     .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
   const validate = command('validate', 'check the configuration, without contacting the cluster', []).action(
     withOptions(async ({ config }) => {
@@ -176,7 +176,7 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
     terminal.printError(
       `The agent has not loaded these services of ${options.config}: ${unknown.join(', ')}. To load them, reload the agent.\n`,
     );
-  return isAgentReady(status) && unknown.length === 0 ? 0 : remoteErrorExitCode;
+  return isAgentReady(status, { ignoresReload: waitSeconds > 0 }) && unknown.length === 0 ? 0 : remoteErrorExitCode;
 }
 
 function toJson({ items, workloads }: AgentStatus): JsonObject {

@@ -5,6 +5,7 @@ import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, printKeys, formatValue, formatTable, type TableRow } from '../output.ts';
+import { buildHistoryCommand } from '../object-history.ts';
 import { explainLoginFailures } from './auth-explain.ts';
 import { readFileOrStdin } from '../text-input.ts';
 
@@ -45,6 +46,7 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
     .addCommand(addImpactOptions(write(connect)))
     .addCommand(read)
     .addCommand(list)
+    .addCommand(buildHistoryCommand(connect, 'policy', (name) => `sys/policies/acl/${name}`))
     .addCommand(addImpactOptions(remove(connect)))
     .addCommand(explain)
     .addCommand(test);

@@ -1,5 +1,6 @@
 import type { RolloutStatus } from '@lockstep/contract/rollout-reports';
 import type { ServiceStatus } from '@lockstep/contract/service-reports';
+import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import type { Command } from 'commander';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { decodeReport } from '../access/read-report.ts';
@@ -9,6 +10,8 @@ import { command, type SessionFactory } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { createLocalError, runCheck } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
+import { buildHistoryCommand, formatDifference, readHistory } from '../object-history.ts';
+import { formatHealth, readServiceHealth } from '../services/health.ts';
 import { formatJson, printResponse } from '../output.ts';
 import { compareServices, formatComparison, type ServiceReference } from '../services/compare.ts';
 import { formatRollout } from '../services/format-rollout.ts';
@@ -27,6 +30,8 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(check(connect))
     .addCommand(status(connect))
     .addCommand(rollout(connect))
+    .addCommand(buildHistoryCommand(connect, 'service', getServicePath))
+    .addCommand(rollback(connect))
     .addCommand(compare(connect))
     .addCommand(confirm(connect))
     .addCommand(remove(connect));
@@ -56,12 +61,22 @@ function read(connect: SessionFactory): Command {
 function check(connect: SessionFactory): Command {
   return command('check', 'test all that a service needs, and name the first missing piece; creates no credential', [
     'lockstep service check shop-orders',
+    'lockstep service check',
   ])
-    .argument('<service>')
-    .addHelpText('after', '\nExits with 0 if no step fails, 2 if one does, and 1 on an error.')
-    .action(async (name: string, _options: object, self: Command) => {
+    .argument('[service]', 'omit it to check all that the token can read, without connecting to databases')
+    .addHelpText(
+      'after',
+      '\nExits with 0 if no step fails, 2 if one does, 3 if a service was not checked or none was found, and 1 on an error.',
+    )
+    .action(async (name: string | undefined, _options: object, self: Command) => {
       const session = connect(self);
       await runCheck(session.exitWith, async () => {
+        if (name === undefined) {
+          const health = await readServiceHealth(session.api.forLookup(), { limit: servicesPerNamespaceMax });
+          printReport(session, health, formatHealth(health));
+          if (health.counts.failed > 0) return 'found';
+          return health.counts.unchecked > 0 || health.total === 0 ? 'unknown' : 'none';
+        }
         const report = await checkService(session.api.forLookup(), name);
         printReport(session, report, formatCheck(report));
         return report.ok ? 'none' : 'found';
@@ -107,6 +122,38 @@ function rollout(connect: SessionFactory): Command {
         if (report.state === 'halted') return 'found';
         return !isSkipped && (report.state === 'in-progress' || !report.has_all_hosts) ? 'unknown' : 'none';
       });
+    });
+}
+
+function rollback(connect: SessionFactory): Command {
+  return command(
+    'rollback',
+    'write an earlier definition of a service as its next version; its secrets do not change',
+    ['lockstep service rollback -version=3 shop-orders'],
+  )
+    .argument('<service>')
+    .requiredOption('--version <number>', 'a version that lockstep service history shows')
+    .option('--dry-run', 'print the difference and run the checks of a write, but change nothing')
+    .action(async (name: string, options: { readonly version: string; readonly dryRun?: boolean }, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { versions } = await readHistory(api, getServicePath(name));
+      const data = versions.find(({ version }) => String(version) === options.version)?.data ?? undefined;
+      if (data === undefined) {
+        const kept = versions.filter(({ deleted }) => !deleted).map(({ version }) => version);
+        throw createLocalError(
+          `service "${name}" has no definition with version ${options.version}`,
+          `Choose one of ${kept.join(', ')}.`,
+        );
+      }
+      const response = await api.call('write', getServicePath(name), { ...data, dry_run: options.dryRun });
+      if (format === 'json') return terminal.print(formatJson(response.body));
+      terminal.print(formatDifference(versions[0]?.data ?? {}, data));
+      const done = `Success! ${name} has the definition of version ${options.version}. Change its file too, or lockstep apply will undo this.`;
+      printResponse(
+        terminal,
+        { ...response, data: undefined },
+        { format, done: options.dryRun === true ? 'Nothing was changed.' : done },
+      );
     });
 }
 

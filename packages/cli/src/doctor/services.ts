@@ -1,36 +1,27 @@
-import type { ServiceSummary } from '@lockstep/contract/service-reports';
+import type { ServiceHealth, ServiceSummary } from '@lockstep/contract/service-reports';
 import { getOwnerRecordPath } from '@lockstep/service/names';
 import { formatCount } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
-import { checkService, listHosts, listServices, mapServices } from '../services/requests.ts';
+import { readServiceHealth, summarizeHealth } from '../services/health.ts';
+import { listHosts, listServices } from '../services/requests.ts';
 import { createOkFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
-/** Each service takes one request. */
-const checkedServicesMax = 1_000;
 /** One change of a group or a role can affect hundreds of services. */
 const reportedServicesMax = 10;
 
 /**
- * Reports the services of the root namespace that the token can read and that have drifted: a derived object was edited,
- * the owner has lost a need, or a PKI role has become narrower than its copy. Also reports silent hosts, and owners without
- * a record.
+ * Reports the worst of the services that the token can see, in all namespaces. For the root namespace, also reports silent
+ * hosts, and owners without a record.
  */
 export async function checkServices(api: ApiClient): Promise<readonly DoctorFinding[]> {
   try {
-    const all = await listServices(api, checkedServicesMax + 1);
-    const findings = (await mapServices(all.slice(0, checkedServicesMax), ({ name }) => diagnose(api, name))).flat();
-    const omitted = findings.length - reportedServicesMax;
-    const rest = `only the first ${checkedServicesMax} services were checked; lockstep drift checks all in a file`;
+    const all = await listServices(api);
     return [
+      ...diagnoseHealth(await readServiceHealth(api, { include_child_namespaces: true, limit: reportedServicesMax })),
       ...(all.some(({ runs_on: place }) => 'hosts' in place) ? await checkHosts(api) : []),
       ...checkOwners(all),
-      ...findings.slice(0, reportedServicesMax),
-      ...(omitted > 0
-        ? [createWarningFinding(`${omitted} more services need attention`, 'fix those above, and run doctor again')]
-        : []),
-      ...(all.length > checkedServicesMax ? [createOkFinding(rest)] : []),
     ];
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -64,13 +55,22 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
   });
 }
 
-async function diagnose(api: ApiClient, name: string): Promise<readonly DoctorFinding[]> {
-  const report = await checkService(api, name, ['owner', 'derived', 'certificate']).catch((error: unknown) => {
-    // The service was deleted after the list was read.
-    if (!(error instanceof CliError) || error.status !== 404) throw error;
-  });
-  const step = report?.steps.find(({ result }) => result !== 'ok');
-  if (step === undefined) return [];
-  const message = formatPrintable(`service ${name}, ${step.kind} ${step.subject}: ${step.message}`);
-  return [createWarningFinding(message, `lockstep service check ${name}`)];
+/** A team's broken service is only a warning, because scripts take a problem as a reason to stop work on the cluster. */
+function diagnoseHealth(health: ServiceHealth): readonly DoctorFinding[] {
+  const { total, counts, services, truncated } = health;
+  const fix = 'lockstep service check, in each namespace';
+  const rest = truncated
+    ? [createWarningFinding('there are too many services, so some namespaces were not checked', fix)]
+    : [];
+  if (counts.ok === total) return total === 0 ? rest : [createOkFinding(summarizeHealth(health)), ...rest];
+  const findings = services
+    .filter(({ result }) => result !== 'ok')
+    .map(({ namespace, name, message }) =>
+      createWarningFinding(
+        formatPrintable(`service ${namespace}${name}, ${message}`),
+        formatPrintable(`lockstep service check ${namespace && `-namespace=${namespace} `}${name}`),
+      ),
+    );
+  const shortened = findings.length < total - counts.ok ? `; only the worst ${findings.length} follow` : '';
+  return [createWarningFinding(summarizeHealth(health) + shortened, fix), ...findings, ...rest];
 }

@@ -24,18 +24,17 @@ export function getServicePath(name: string): string {
   return `sys/services/${name}`;
 }
 
-/** Lists the services that the token can read, up to the page in which their number reaches `limit`. */
-export async function listServices(api: ApiClient, limit = Infinity): Promise<readonly ListedService[]> {
+/** Lists the services that the token can read. */
+export async function listServices(api: ApiClient): Promise<readonly ListedService[]> {
   const services: ListedService[] = [];
-  while (services.length < limit) {
+  for (;;) {
     const after = services.at(-1)?.name ?? '';
     const response = await listIfAny(api, 'sys/services', { after, limit: servicesPerPage });
     const { keys = [], key_info: summaries = {} } = response === undefined ? {} : decodeReport<ServiceList>(response);
     const page = keys.flatMap((name) => (name > after && summaries[name] ? { name, ...summaries[name] } : []));
     services.push(...page);
-    if (page.length < servicesPerPage) break;
+    if (page.length < servicesPerPage) return services;
   }
-  return services;
 }
 
 /** Lists all hosts of the namespace that match `filter`. */

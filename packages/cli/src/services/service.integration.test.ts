@@ -133,15 +133,53 @@ test('delete asks on a terminal, also if the token cannot check the impact', asy
 test('doctor reports an edited object, a lost need and a narrowed PKI role', async () => {
   const listFindings = async (): Promise<readonly string[]> =>
     (await lockstep('doctor', root)).out.split('\n').filter((line) => /^\w+ +(the )?service/.test(line));
-  expect(await listFindings()).toEqual([]);
+  const [failed, warned] = [
+    expect.stringContaining('shop-host, place web-1'),
+    expect.stringContaining('shop-api, place web-2'),
+  ];
+  expect(await listFindings()).toEqual([failed, warned]);
   await root.write('auth/jwt/role/service-other', { role_type: 'jwt', token_policies: ['shop'] });
   await root.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/mail', 'deny') });
   await root.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });
   expect(await listFindings()).toEqual([
     expect.stringMatching(/^warning +service other, derived auth.jwt.role.service-other: .*token_policies/),
+    failed,
+    warned,
     expect.stringMatching(/^warning +service shop-mail, owner shop: .*secret.*shop.mail/),
     expect.stringMatching(/^warning +service shop-orders, certificate pki.issue.web: .*refuses/),
   ]);
+});
+
+test("check, doctor and history show a tenant's broken service, and rollback repairs it", async () => {
+  const admin = await root.createTenant('history');
+  const member = await createShop(admin);
+  const run = (line: string, session = member) => lockstep(`${line} -ns=history`, session);
+  await member.write('sys/services/shop-orders', { ...orders, env: { API: 'secret/shop/typo' } });
+  expect(await run('service check')).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/^1 service: 1 failed.*shop-orders +FAILED +secret secret.shop.typo/s),
+  });
+  expect((await lockstep('doctor', root)).out).toContain('lockstep service check -namespace=history/ shop-orders');
+  expect((await run('service history shop-orders')).out).toMatch(
+    /^Version 2, changed .* by \S*member-of-shop .*\n +- env.API: secret.shop.orders\n +\+ env.API: secret.shop.typo\n\nVersion 1, created/,
+  );
+  expect(await run('service rollback -version=7 shop-orders')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('2, 1'),
+  });
+  expect((await run('service rollback -version=1 -dry-run shop-orders')).out).toContain(
+    '+ env.API: secret/shop/orders',
+  );
+  expect((await run('service check')).code).toBe(2);
+  expect((await run('service rollback -version=1 shop-orders')).code).toBe(0);
+  expect((await run('service check')).code).toBe(0);
+
+  await admin.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/typo', 'deny') });
+  expect((await run('service rollback -version=2 shop-orders')).err).toContain('shop/typo');
+  expect(await member.read('data.version', 'sys/services/shop-orders')).toBe(3);
+  expect((await run('policy history shop', admin)).out).toMatch(
+    /^Version 2, .*\+ path "secret.data.shop.typo".*Version 1/s,
+  );
 });
 
 test('doctor warns until an owner has a record', async () => {

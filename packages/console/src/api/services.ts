@@ -4,7 +4,7 @@ import type {
   HostList,
   Service,
   ServiceCheck,
-  ServiceCheckStep,
+  ServiceHealth,
   ServiceList,
   ServicePlace,
   ServiceStatus,
@@ -18,6 +18,7 @@ export type ListedService = ServiceSummary & { readonly name: string };
 
 /** The largest page that the server returns. */
 const hostsPerRequestMax = 250;
+const servicesPerNamespaceMax = 5_000;
 
 /** Lists the services that the token may read, by name. Returns undefined if it may not, or if the node has no such route. */
 export async function listServices(
@@ -39,15 +40,20 @@ export async function readService(request: Requester, name: string, signal: Abor
   return (await request(getServicePath(name), { signal })).data as Service;
 }
 
-/** Runs the steps of the given kinds, or else all. */
-export async function checkService(
-  request: Requester,
-  name: string,
-  signal: AbortSignal,
-  kinds?: readonly ServiceCheckStep['kind'][],
-): Promise<ServiceCheck> {
-  return (await request(`${getServicePath(name)}/check`, { query: { kinds: kinds?.join() }, signal }))
-    .data as ServiceCheck;
+export async function checkService(request: Requester, name: string, signal: AbortSignal): Promise<ServiceCheck> {
+  return (await request(`${getServicePath(name)}/check`, { signal })).data as ServiceCheck;
+}
+
+/** Returns the results of all services that the token may read, worst first. */
+export async function readServiceHealth(request: Requester, signal?: AbortSignal): Promise<ServiceHealth> {
+  return (await request('sys/service-health', { query: { limit: servicesPerNamespaceMax }, signal }))
+    .data as ServiceHealth;
+}
+
+/** Names the counts that are not zero, such as `1 failed, 37 OK`. */
+export function summarizeHealth({ counts: { failed, unchecked, warning, ok } }: ServiceHealth): string {
+  const counts = Object.entries({ failed, 'not checked': unchecked, 'with a warning': warning, OK: ok });
+  return counts.flatMap(([label, count]) => (count === 0 ? [] : `${count.toLocaleString()} ${label}`)).join(', ');
 }
 
 export async function readServiceStatus(request: Requester, name: string, signal: AbortSignal): Promise<ServiceStatus> {

@@ -12,6 +12,8 @@ import { fillEventMetadataFromWriteResult } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { updateNamespaceUsage } from './namespace-usage.ts';
 import { updateClusterRotationIndex } from './rotation-index.ts';
+import { recordHistory } from './history/record-history.ts';
+import { updateServiceNamespaceIndex } from './services/namespace-index.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
@@ -106,6 +108,7 @@ export function applyTransaction(
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
+  recordHistory(writer, transaction, timeMs);
   return completeTransaction(writer, transaction, { results, events }, timeMs);
 }
 
@@ -146,6 +149,7 @@ function completeTransaction(
     return { kind: 'conflict', expect: { kind: 'quota-exceeded', message } };
   }
   updateClusterRotationIndex(writer);
+  updateServiceNamespaceIndex(writer);
   writer.commit();
   return { kind: 'applied', ...output };
 }

@@ -14,6 +14,7 @@ import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-syste
 import { namespaceEngine } from '@lockstep/engine-system/namespaces/engine';
 import { pluginEngines } from './plugins/engine.ts';
 import { serviceEngine } from './services/engine.ts';
+import { historyEngine } from './history/engine.ts';
 import { usesEngine } from './inventory/engine.ts';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
@@ -41,6 +42,7 @@ export const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId
   [rootNamespaceMounts.cubbyhole, cubbyhole],
   [rootNamespaceMounts.identity, identity],
   [rootNamespaceMounts.service, serviceEngine],
+  [rootNamespaceMounts.history, historyEngine],
   [rootNamespaceMounts.audit, auditEngine],
   [rootNamespaceMounts.forwarding, forwardingEngine],
   [rootNamespaceMounts.event, webhookEngine],

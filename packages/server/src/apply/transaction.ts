@@ -1,6 +1,11 @@
 import type { Expectation } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
-import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
+import {
+  type Expect as ExpectWire,
+  type IdempotencyRequest,
+  type TransactionAuthor,
+  transactionCodec,
+} from '@lockstep/contract/log.generated';
 import type { JsonObject } from '@lockstep/contract/json';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { OutdatedBuildError } from './outdated-build.ts';
@@ -36,6 +41,8 @@ export interface Transaction {
   readonly restoredIndex: number;
   /** The cluster time on which the facts depend, if any. Setting the time back invalidates the transaction. */
   readonly decidedMs?: number;
+  /** The author of the versions that the transaction adds to the history. */
+  readonly author?: TransactionAuthor | undefined;
 }
 
 const kinds = [
@@ -106,6 +113,7 @@ export function encodeTransaction(transaction: Transaction): Buffer {
     idempotency: transaction.idempotency,
     restoredIndex: transaction.restoredIndex,
     decidedMs: transaction.decidedMs ?? 0,
+    author: transaction.author,
   });
 }
 
@@ -117,6 +125,7 @@ export function decodeTransaction(input: Uint8Array): Transaction {
     idempotency: wire.idempotency,
     restoredIndex: wire.restoredIndex,
     decidedMs: wire.decidedMs,
+    author: wire.author,
   };
 }
 

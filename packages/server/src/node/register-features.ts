@@ -8,6 +8,7 @@ export { consoleFeature } from '../features/console/feature.ts';
 export { containmentFeature } from '../features/containment/feature.ts';
 export { eventsFeature } from '../features/events/feature.ts';
 export { externalKeysFeature } from '../features/external-keys/feature.ts';
+export { historyFeature } from '../features/history/feature.ts';
 export { hostsFeature } from '../features/hosts/feature.ts';
 export { hsmLoginsFeature } from '../features/hsm-logins/feature.ts';
 export { inventoryFeature } from '../features/inventory/feature.ts';

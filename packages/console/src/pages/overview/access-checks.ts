@@ -1,6 +1,7 @@
 // The checks on the overview page that concern access to secrets.
 import { canReadReport, readReport } from '../../api/access-reports.ts';
 import type { Requester } from '../../api/request.ts';
+import { readServiceHealth, summarizeHealth } from '../../api/services.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { formatDuration, formatLocalTime } from '../../components/time.tsx';
@@ -16,7 +17,24 @@ const unusedReportAgeMsMax = 15 * 60_000;
 /** Each containment's status is a request of its own. */
 const checkedContainmentsMax = 10;
 
+export const serviceCheck: Check = {
+  title: 'Service checks',
+  isRootOnly: false,
+  href: buildLink('services'),
+  isAllowed: ({ canBelow }) => canBelow('sys/services/', 'read'),
+  run: async (request) => {
+    const health = await readServiceHealth(request);
+    return {
+      needsAttention: health.counts.failed + health.counts.warning > 0,
+      isIncomplete: health.counts.unchecked > 0,
+      summary: summarizeHealth(health) || 'No service is declared',
+      details: health.services.flatMap(({ name, result, message }) => (result === 'ok' ? [] : `${name}: ${message}`)),
+    };
+  },
+};
+
 export const accessChecks: readonly Check[] = [
+  serviceCheck,
   {
     title: 'Containments',
     isRootOnly: false,

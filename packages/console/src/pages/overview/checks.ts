@@ -108,10 +108,11 @@ async function checkAuthorities(request: Requester, nowMs: number): Promise<Find
   const unchecked = select('spiffe').length - spiffe.length;
   const omitted = unchecked === 0 ? [] : [`${formatCount(unchecked, 'SPIFFE mount')} not checked`];
   const expiry = await checkExpiry(request, pki, nowMs);
+  const isIncomplete = unchecked > 0 || expiry.isIncomplete === true;
   if (problems.length === 0)
     return pki.length === 0 && spiffe.length > 0
-      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts', details: omitted }
-      : { ...expiry, details: [...omitted, ...(expiry.details ?? [])] };
+      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts', isIncomplete, details: omitted }
+      : { ...expiry, isIncomplete, details: [...omitted, ...(expiry.details ?? [])] };
   const summary = `${formatCount(problems.length, 'problem')} in SPIFFE mounts`;
   return {
     needsAttention: true,
@@ -139,6 +140,7 @@ async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: 
   if (first === undefined)
     return {
       needsAttention: false,
+      isIncomplete: unchecked > 0,
       summary: unchecked === 0 ? 'No CA is set up' : `No CA found; ${unchecked} more not checked`,
     };
   const expiring = current.filter(({ leftMs, isRotating }) => leftMs < caNoticeMs && !isRotating);
@@ -150,6 +152,7 @@ async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: 
       : `${formatCount(expiring.length, 'CA')} with less than 90 days left`;
   return {
     needsAttention: expiring.length > 0,
+    isIncomplete: unchecked > 0,
     summary: unchecked === 0 ? summary : `${summary}; ${unchecked} more not checked`,
     details: expiring.map(describe),
   };

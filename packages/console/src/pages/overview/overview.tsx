@@ -7,7 +7,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { buildLink } from '../../router.ts';
 import { type Check, checks, type Finding } from './checks.ts';
 import { type Item, type ItemList, itemLists, visibleItemsMax } from './items.ts';
-import { accessChecks } from './access-checks.ts';
+import { accessChecks, serviceCheck } from './access-checks.ts';
 
 const guides = [
   { id: 'ca', folder: 'sys/mounts/', title: 'Certificate authority', text: 'Issue short-lived TLS certificates.' },
@@ -52,13 +52,15 @@ export function OverviewPage(): JSX.Element {
   );
 }
 
-/** Shows one line for each check that needs attention or could not run. */
+/** Shows one line for each check that needs attention or could not run, above the list of services. */
 export function AttentionList(): JSX.Element {
   return (
     <ul class="rows checks brief" aria-label="Needs attention">
-      {useAllowedChecks().map((check) => (
-        <CheckRow key={check.title} check={check} isBrief />
-      ))}
+      {useAllowedChecks()
+        .filter((check) => check !== serviceCheck)
+        .map((check) => (
+          <CheckRow key={check.title} check={check} isBrief />
+        ))}
     </ul>
   );
 }

@@ -31,9 +31,9 @@ export function CheckResult({ check: { steps }, onChange }: CheckResultProps): J
   );
 }
 
-const resultLabels = { ok: 'OK', warning: 'Warning', failed: 'Failed' };
+const resultLabels = { ok: 'OK', warning: 'Warning', failed: 'Failed', unchecked: 'Not checked' };
 
-export function ResultLabel({ result }: Pick<ServiceCheckStep, 'result'>): JSX.Element {
+export function ResultLabel({ result }: { readonly result: keyof typeof resultLabels }): JSX.Element {
   return <span class={`result ${result}`}>{resultLabels[result]}</span>;
 }
 

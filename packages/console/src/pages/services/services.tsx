@@ -1,10 +1,18 @@
+import type { ServiceResult } from '@lockstep/contract/service-reports';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { formatCommand } from '../../api/command-line.ts';
-import { checkService, describePlace, type ListedService, listServices } from '../../api/services.ts';
+import {
+  readServiceHealth,
+  summarizeHealth,
+  describePlace,
+  type ListedService,
+  listServices,
+} from '../../api/services.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
-import { EmptyState } from '../../components/notices.tsx';
+import { formatCount } from '../../components/count.ts';
+import { EmptyState, ErrorMessage } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink, type HashRoute } from '../../router.ts';
@@ -44,6 +52,9 @@ interface Row {
   readonly name: string;
   readonly owner: string;
   readonly place: ReturnType<typeof describePlace>;
+  /** Undefined while the check runs. */
+  readonly result: ServiceResult['result'] | undefined;
+  readonly message: string;
 }
 
 const columns: Columns<Row> = {
@@ -58,50 +69,48 @@ const columns: Columns<Row> = {
       <small>{place.kind}</small> {place.name}
     </>
   ),
-  Check: ({ name }) => <CheckSummary name={name} />,
+  Check: ({ result, message }) =>
+    result === undefined ? (
+      <span class="muted">Checking …</span>
+    ) : (
+      <>
+        <ResultLabel result={result} /> <small>{message}</small>
+      </>
+    ),
 };
 
 function ServiceTables({ services }: { readonly services: readonly ListedService[] }): JSX.Element {
+  const { request } = useSession();
+  const [query, refresh] = useQuery('health', (signal) => readServiceHealth(request, signal));
+  const health = query.kind === 'loaded' ? query.value : undefined;
+  useEffect(() => {
+    if (health?.pending === true) refresh();
+  }, [health]);
+  const results = new Map(health?.services.map((one, rank) => [one.name, { ...one, rank }]));
+  const getRank = ({ name }: ListedService): number => results.get(name)?.rank ?? -1;
   const renderTable = (title: string, isOwn: boolean): JSX.Element => {
     const items = services
       .filter((service) => service.is_own === isOwn)
-      .map(({ name, owner, runs_on: place }) => ({ name, owner, place: describePlace(place) }));
+      .sort((a, b) => getRank(a) - getRank(b))
+      .map(({ name, owner, runs_on: place }): Row => {
+        const { result = query.kind === 'loading' ? undefined : 'unchecked', message = '' } = results.get(name) ?? {};
+        return { name, owner, place: describePlace(place), result, message };
+      });
     return <PagedTable title={title} source={{ items, total: items.length }} columns={columns} />;
   };
   return (
     <>
+      {health === undefined ? null : (
+        <p class={health.counts.failed + health.counts.unchecked > 0 ? 'verdict no' : 'verdict'} role="status">
+          <strong>
+            {formatCount(health.total, 'service')}: {summarizeHealth(health)}
+          </strong>
+        </p>
+      )}
+      <ErrorMessage text={query.kind === 'failed' ? `The services were not checked: ${query.error.message}` : ''} />
       {renderTable('My services', true)}
       {renderTable(services.some((service) => service.is_own) ? 'Other services' : 'In this namespace', false)}
-      <p class="muted">This list does not check database roles. A service's page does.</p>
-    </>
-  );
-}
-
-/** A row must be visible for this long before it is checked, so that typing in the filter causes few requests. */
-const checkDelayMs = 250;
-/** Omits `database`, so that opening the console connects to no other system. */
-const listedKinds = ['owner', 'derived', 'place', 'login', 'identity', 'secret', 'certificate', 'peer'] as const;
-
-function CheckSummary({ name }: { readonly name: string }): JSX.Element {
-  const { request } = useSession();
-  const [query] = useQuery(name, async (signal) => {
-    await new Promise((resolve) => setTimeout(resolve, checkDelayMs));
-    return await checkService(request, name, signal, listedKinds);
-  });
-  if (query.kind === 'loading') return <span class="muted">Checking …</span>;
-  if (query.kind === 'failed')
-    return <span class="muted">Not checked{query.error.status === 403 ? '' : `: ${query.error.message}`}</span>;
-  const { steps } = query.value;
-  const problem = steps.find(({ result }) => result === 'failed') ?? steps.find(({ result }) => result === 'warning');
-
-  return (
-    <>
-      <ResultLabel result={problem?.result ?? 'ok'} />{' '}
-      {problem === undefined ? null : (
-        <small>
-          {problem.subject}: {problem.message}
-        </small>
-      )}
+      <p class="muted">The worst results come first. Only a service's own page connects to its databases.</p>
     </>
   );
 }

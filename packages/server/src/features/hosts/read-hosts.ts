@@ -82,7 +82,7 @@ function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: nu
     agent_version: report.agent_version,
     services: report.services.map((service) => ({
       ...service,
-      ready: service.ready && !isSilent && state !== 'revoked',
+      ready: service.ready && !isSilent && state === 'enrolled',
     })),
   };
 }

@@ -37,8 +37,17 @@ export interface Drift {
   readonly message: string;
 }
 
-/** Returns the differences between a service and what writing its definition again would check or produce. */
-export async function findDrift(runtime: Runtime, call: Call, service: StoredService): Promise<readonly Drift[]> {
+/**
+ * Returns the differences between a service and what writing its definition again would check or produce.
+ *
+ * @param byGroup - Keeps the differences of host groups for the namespace's next service.
+ */
+export async function findDrift(
+  runtime: Runtime,
+  call: Call,
+  service: StoredService,
+  byGroup: Map<string, readonly Drift[]> = new Map(),
+): Promise<readonly Drift[]> {
   const requests = new NestedRequests(runtime, call);
   const { name, definition } = service;
   const parsed = parseDefinition(name, definition);
@@ -47,14 +56,14 @@ export async function findDrift(runtime: Runtime, call: Call, service: StoredSer
   );
   const environment = await loadEnvironment(requests, needs);
   const { owner, runs_on: place } = definition;
-  const groupDrift: Drift[] = [];
-  for (const group of listPlaceGroups(place)) groupDrift.push(...(await findGroupDrift(requests, group, environment)));
+  for (const group of listPlaceGroups(place))
+    if (!byGroup.has(group)) byGroup.set(group, await findGroupDrift(requests, group, environment));
   return [
     ...listOwnerViolations(runtime, requests.scope, { name, owner, needs }).map(
       ({ message }): Drift => ({ kind: 'owner', subject: owner, message }),
     ),
     ...(await findServiceDrift(requests, service, parsed, withCopiedRoles(requests, service, needs, environment))),
-    ...groupDrift,
+    ...listPlaceGroups(place).flatMap((group) => byGroup.get(group) ?? []),
     ...needs.flatMap((need) =>
       need.kind === 'certificate' ? findRoleDrift(requests, service, need, environment) : [],
     ),

@@ -1,10 +1,17 @@
 import type { Feature } from '../feature.ts';
 import { createServiceDiagnosisRoutes } from './diagnosis/routes.ts';
+import { monitorIntervalMs } from './health/limits.ts';
+import { HealthMonitor } from './health/monitor.ts';
 import { createServiceRoutes } from './routes.ts';
 import { inventoryFeature } from '../inventory/feature.ts';
 import { serviceDependencyEdges, serviceLoginEdges, serviceWriteEdges } from './edges.ts';
 
-export const servicesFeature: Feature = {
+export const servicesFeature: Feature<{ readonly monitor: HealthMonitor }> = {
+  create: () => ({ monitor: new HealthMonitor() }),
+  leaderTasks: ({ runtime, monitor }) => [
+    { name: 'the check of all services', intervalMs: monitorIntervalMs, run: (round) => monitor.run(runtime, round) },
+  ],
+  gauges: ({ metrics, monitor }) => monitor.registerGauge(metrics.registry),
   records: [{ mount: 'service', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
   edges: [serviceDependencyEdges, serviceLoginEdges, serviceWriteEdges],
   routes: (node) => {

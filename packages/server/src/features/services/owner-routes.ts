@@ -4,12 +4,13 @@ import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { batchField, bodyField, type FieldValues, listField, refuseNull, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { listPolicyNames, parsePolicyName } from '@lockstep/contract/policy-name';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { ownerPlacesMax, ownerPoliciesMax, servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { parseAllowedPlaces } from '@lockstep/service/places';
-import type { ServiceFact } from '../../apply/services/facts.generated.ts';
+import type { OwnerRecord, ServiceFact } from '../../apply/services/facts.generated.ts';
 import { ownerPrefix, readOwnerRecord } from '../../apply/services/records.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
@@ -68,7 +69,7 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
       handle: (call, fields) => {
         const record = readOwnerRecord(call.state, fields.name);
         if (record === undefined) throw new LockstepError('not-found', `owner record "${fields.name}" does not exist`);
-        return { reply: { data: { runs_on: JSON.parse(record.placesJson), policies: record.policies } } };
+        return { reply: { data: formatOwnerRecord(record) } };
       },
     }),
     route.harmless({
@@ -81,6 +82,10 @@ export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly
       }),
     }),
   ];
+}
+
+export function formatOwnerRecord(record: OwnerRecord): JsonObject {
+  return { runs_on: JSON.parse(record.placesJson), policies: record.policies };
 }
 
 function writeOwnerRecord(

@@ -16,6 +16,8 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../apply/services/facts.generated.ts';
 import { readRevisions, serviceCountKey } from '../../apply/services/records.ts';
+import { readVersionIndex } from '../../apply/history/records.ts';
+import { getServicePath } from '@lockstep/service/names';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { createOwnerCheck } from '../../request/owner-access.ts';
@@ -228,12 +230,14 @@ function buildRecord(
   const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
   const loginMount = findMountByPath(runtime.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');
+  const lastVersion =
+    before?.version ?? readVersionIndex(runtime.state(scope.mounts.history), getServicePath(name)).lastVersion;
   const isSame = before?.definitionJson === definitionJson && before.deliveryJson === deliveryJson;
   return {
     name,
     definitionJson,
     deliveryJson,
-    version: (before?.version ?? 0) + Number(!isSame),
+    version: lastVersion + Number(!isSame),
     createdMs: before?.createdMs ?? call.now,
     updatedMs: isSame ? before.updatedMs : call.now,
     watched,

@@ -127,7 +127,7 @@ export function readSecretData(call: Call, path: string): JsonObject | 'missing'
 const quoteAll = (names: readonly string[]): string => names.map((name) => JSON.stringify(name)).join(', ');
 const getRoleName = ({ path }: Need): string => path.slice(path.lastIndexOf('/') + 1);
 
-async function checkDynamicRole({ runtime }: ServiceContext, call: Call, need: ReadNeed): Promise<Finding> {
+async function checkDynamicRole({ runtime, scan }: ServiceContext, call: Call, need: ReadNeed): Promise<Finding> {
   const role = findRole(call.state, getRoleName(need));
   if (role === undefined)
     return fail('the role does not exist', `an operator must create ${need.mount}roles/${getRoleName(need)}`);
@@ -135,6 +135,7 @@ async function checkDynamicRole({ runtime }: ServiceContext, call: Call, need: R
   if (fieldProblem !== undefined) return fieldProblem;
   if (!areRequestedCallsAllowed(runtime))
     return fail(createExternalCallsPausedError().message, 'an operator must run lockstep lease resume');
+  if (scan !== undefined) return pass('the role exists');
   await requireWorkingConnection(call, role);
   return pass(
     'the role exists, and its database responds; an operator can test its statements with lockstep database try',

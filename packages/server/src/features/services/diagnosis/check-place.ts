@@ -97,12 +97,11 @@ function diagnoseAgent(
   { report, contactMs }: GroupHost,
 ): Finding | undefined {
   if (report === undefined) return undefined;
-  const nextStep = 'the agent retries by itself; if this remains, run lockstep agent status on the host';
+  const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
   if (report.version < version && contactMs <= updatedMs)
     return warn(`the host has not yet reported version ${version} of the definition`, 'check again in a minute');
-  if (!report.ready)
-    return fail(`the agent has not delivered the service: ${report.error || 'it is starting'}`, nextStep);
+  if (!report.ready) return fail(`the service is not ready: ${report.error || 'it is starting'}`, nextStep);
   if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);
   if (report.version === version) return undefined;
   return warn(`the agent delivers version ${report.version} of the definition, and not version ${version}`, nextStep);

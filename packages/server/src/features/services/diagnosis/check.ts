@@ -45,8 +45,10 @@ export async function checkService(
 ): Promise<ServiceCheck> {
   const { runtime, call, service } = context;
   const wants = (...wanted: readonly Kind[]): boolean => wanted.some((kind) => kinds.has(kind));
-  const drift = wants('owner', 'derived', 'certificate') ? await findDrift(runtime, call, service) : [];
   const hosts = wants('place', 'rollout') ? await listGroupHosts(context) : undefined;
+  const drift = wants('owner', 'derived', 'certificate')
+    ? await findDrift(runtime, call, service, context.scan?.drift)
+    : [];
   const login = await resolveLogin(context);
   const unconfirmed = checkAuthors(runtime, call, service);
   const found = [

@@ -11,6 +11,8 @@ import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicali
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { NestedRequests } from '../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
+import type { EnrolledHost } from '@lockstep/contract/service-reports';
+import type { Drift } from '../drift.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
 import { createMountFinder } from '../../../request/mount-finder.ts';
 
@@ -24,6 +26,14 @@ export interface ServiceContext {
   readonly needs: readonly (Need | ServiceError)[];
   /** Returns the data of a role, or undefined if it does not exist. No policy applies. */
   readonly readRole: (path: string) => Promise<JsonObject | undefined>;
+  /** Set in a check of many services, which connects to no database. */
+  readonly scan?: SharedReads | undefined;
+}
+
+/** What the checks of many services read only once, by host group. */
+export interface SharedReads {
+  readonly hosts: Map<string, readonly EnrolledHost[]>;
+  readonly drift: Map<string, readonly Drift[]>;
 }
 
 /** @throws {LockstepError} `not-found` if there is no such service. */

@@ -22,15 +22,27 @@ export interface BoundedList<T> {
 }
 
 /** Lists the hosts of the service's groups. A service that does not run on hosts has none. */
-export async function listGroupHosts({ runtime, call, service }: ServiceContext): Promise<BoundedList<GroupHost>> {
+export async function listGroupHosts(context: ServiceContext): Promise<BoundedList<GroupHost>> {
+  const { service } = context;
   const items: GroupHost[] = [];
   for (const group of listPlaceGroups(service.definition.runs_on))
-    for await (const { services, ...one } of scanGroupHosts(runtime, call, group)) {
+    for (const { services, ...one } of await readHosts(context, group)) {
       if (items.length === scannedHostsMax) return { items, isComplete: false };
       const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
       items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
     }
   return { items, isComplete: true };
+}
+
+/** Reads one host more than the limit. A scan keeps at most about twice that many. */
+async function readHosts({ runtime, call, scan }: ServiceContext, group: string): Promise<readonly EnrolledHost[]> {
+  const known = scan?.hosts.get(group);
+  if (known !== undefined) return known;
+  const hosts: EnrolledHost[] = [];
+  for await (const host of scanGroupHosts(runtime, call, group)) if (hosts.push(host) > scannedHostsMax) break;
+  if (scan !== undefined && [...scan.hosts.values()].flat().length > scannedHostsMax) scan.hosts.clear();
+  scan?.hosts.set(group, hosts);
+  return hosts;
 }
 
 /**

@@ -1,4 +1,6 @@
 import type { EncodedDecision } from '@lockstep/contract/engine';
+import { nameAuthor } from '@lockstep/contract/author';
+import { hasHistory } from '../../../apply/history/record-history.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import { expectWithinQuotas } from '../../namespace-quotas.ts';
@@ -34,16 +36,18 @@ export function buildTransaction(
       isRefused: hostChanges.isRefused,
     }),
   ];
-  const { factVersion } = admitted.call;
+  const { factVersion, caller } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
   const { parentFacts = [] } = decision;
   const eventRecords = buildEventFacts(admitted.mount.view, decision.events, factVersion);
   const hasFacts = facts.length + parentFacts.length > 0;
+  const all = [...facts, ...eventRecords, ...parentFacts, ...hostChanges.facts];
   return encodeTransaction({
     expects,
     restoredIndex: admitted.restoredIndex,
     decidedMs: admitted.call.now,
-    facts: [...facts, ...eventRecords, ...parentFacts, ...hostChanges.facts],
+    facts: all,
+    author: caller !== undefined && all.some((fact) => hasHistory(fact.mount)) ? nameAuthor(caller) : undefined,
     // Skip the idempotency record in two cases:
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
     // - The request was rejected. Replaying its empty reply would report success.

@@ -1,0 +1,37 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createTerminal, runCli } from '../run-cli.fixture.ts';
+import { afterAll, expect, test } from 'vitest';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import { findHost, HostMachine, prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+
+test('a service is not ready while its reload fails, or after its agent has stopped', async () => {
+  await prepareForServices(node);
+  await node.data('POST', 'sys/services/orders', { owner: 'shop', runs_on: { hosts: 'web' } });
+  await using machine = await HostMachine.enroll(node, 'web-1');
+  const started = join(machine.folder, 'started');
+  const services = { orders: { reload: ['test', '-e', started] } };
+  writeFileSync(machine.configFile, JSON.stringify({ ...JSON.parse(machine.read('agent.yaml')), services }));
+  await machine.startAgent();
+  const run = (line: string) =>
+    runCli(line, createTerminal(machine.folder, { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken }));
+  const status = `agent status -config=${machine.configFile}`;
+  const readCodes = (...lines: readonly string[]) => Promise.all(lines.map(async (line) => (await run(line)).code));
+  const pollReport = () => expect.poll(async () => (await findHost(node, 'web-1'))?.services[0], { timeout: 20_000 });
+
+  await pollReport().toMatchObject({ ready: false, error: expect.stringContaining('exited with status 1') });
+  expect(await readCodes(status, 'service check orders', 'service check')).toEqual([2, 2, 2]);
+  // The program's unit waits with this command, and its reload fails until it has started.
+  expect(await readCodes(`${status} -wait=5s`)).toEqual([0]);
+
+  writeFileSync(started, '');
+  await pollReport().toMatchObject({ ready: true });
+  expect(await readCodes(status, 'service check orders', 'service check')).toEqual([0, 0, 0]);
+
+  await machine.agent?.stop();
+  expect((await run('service status orders')).out).toMatch(/web-1 .* not ready/);
+  expect((await run('service check')).out).toMatch(/orders +FAILED .*the agent has stopped/);
+});

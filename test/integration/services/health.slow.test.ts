@@ -1,0 +1,77 @@
+import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import { afterAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { enrollHost, report } from './diagnosis.fixture.ts';
+import { createShopTenant, job, rule } from './team.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+const root = new Session(node, node.rootToken);
+const { admin, team } = await createShopTenant(root, 'shop');
+const definition = { owner: 'shop', runs_on: job };
+await admin.write('flat/shop/mail', { hidden_field: 'value' });
+await admin.write('sys/services/other', definition);
+await admin.write('sys/services/shop-api', definition);
+await admin.write('sys/services/shop-cart', { ...definition, peers: ['missing'] });
+await admin.write('sys/services/shop-mail', { ...definition, env: { KEY: 'flat/shop/mail#key' } });
+
+const read = async (session: Session, query = '') =>
+  (await session.read('data', `sys/service-health?${query}`)) as ServiceHealth;
+const list = async (session: Session, query = '') =>
+  (await read(session, query)).services.map(({ namespace, name, result }) => `${namespace}${name} ${result}`);
+
+test('lists and counts only what the token can read, worst first', async () => {
+  expect(await list(team)).toEqual(['shop-mail failed', 'shop-cart warning', 'shop-api ok']);
+  expect(await read(team, 'offset=1&limit=1')).toMatchObject({
+    counts: { failed: 1, unchecked: 0, warning: 1, ok: 1 },
+    total: 3,
+    services: [{ name: 'shop-cart' }],
+  });
+  for (const session of [admin.as(''), await admin.grant('barred', rule('sys/service-health', 'deny'))])
+    expect(await session.status('GET', 'sys/service-health')).toBe(403);
+});
+
+test('shows a message only to a reader of the check, and no other field of a secret', async () => {
+  expect((await read(admin)).services[0]?.message).toBe('secret flat/shop/mail: the secret has no field "key"');
+  const reader = await admin.grant('reader', rule('sys/services/shop-mail', 'read'));
+  expect((await read(reader)).services).toMatchObject([
+    { result: 'failed', message: "the token may not read the service's check" },
+  ]);
+});
+
+test('covers child namespaces on request, but no sibling', async () => {
+  const query = 'include_child_namespaces=true&limit=1';
+  const operator = await root.grant('operator', rule('sys/service-health', 'read sudo'));
+  expect(await list(operator, query)).toEqual(['shop/shop-mail failed']);
+  expect(await list(operator)).toEqual([]);
+  const sibling = await root.createTenant('sibling');
+  for (const session of [sibling, root.in('sibling'), await root.grant('local', rule('sys/services/*', 'read'))])
+    expect((await read(session, query)).total).toBe(0);
+});
+
+test('the leader counts the services of all namespaces in a gauge', { timeout: 90_000 }, async () => {
+  const scrape = async () => {
+    const response = await fetch(`${node.http}/v1/sys/metrics?format=prometheus`, {
+      headers: { 'x-vault-token': node.rootToken },
+    });
+    return [...(await response.text()).matchAll(/^lockstep_services.*result="(\w+)".* (\d+)$/gm)].map(
+      ([, result, count]) => `${count} ${result}`,
+    );
+  };
+  await expect
+    .poll(scrape, { timeout: 80_000, interval: 1_000 })
+    .toEqual(['1 failed', '0 unchecked', '1 warning', '2 ok']);
+});
+
+test("follows each service's own report, and fails once the host is silent", async () => {
+  const { admin: hosted } = await createShopTenant(root, 'hosted');
+  for (const name of ['a', 'b'])
+    await hosted.write(`sys/services/${name}`, { owner: 'shop', runs_on: { hosts: 'web' } });
+  const host = await enrollHost(hosted, 'web-1', [{ name: 'a' }, { name: 'b', ready: false }]);
+  expect(await list(hosted)).toEqual(['b failed', 'a ok']);
+  await report(host, [{ name: 'a' }, { name: 'b' }]);
+  expect(await list(hosted)).toEqual(['a ok', 'b ok']);
+  node.advance(13 * 60_000);
+  expect(await list(hosted, 'offset=1')).toEqual(['b failed']);
+});
