@@ -75,6 +75,17 @@ test('follows a group through a rename and the deletion of a member', async () =
   expect(await readVersions('identity/group/name/old')).toMatchObject([{ deleted: true }, creation]);
 });
 
+test('follows an access rule through the rename and the deletion of its group', async () => {
+  const id = await admin.writeFor('data.id', 'identity/group/name/live');
+  const body = { requesters: ['shop'], approvers: ['shop'], auth_mount: 'userpass' };
+  for (const name of ['Live', 'live']) await admin.write(`sys/access-rules/${name}`, body);
+  const data = await admin.read('data', 'sys/access-rules/live');
+  await admin.write(`identity/group/id/${id}`, { name: 'production' });
+  await admin.send('DELETE', `identity/group/id/${id}`);
+  for (const name of ['live', 'production'])
+    expect(await readVersions(`sys/access-rules/${name}`)).toMatchObject([{ deleted: true }, { data }]);
+});
+
 test('keeps 20 versions, or two large ones, and says how many it omits', async () => {
   const path = 'sys/policies/acl/busy';
   await Promise.all(Array.from({ length: 23 }, (_, at) => admin.write(path, { policy: `# ${at}` })));

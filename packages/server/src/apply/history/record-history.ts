@@ -1,8 +1,10 @@
 // Derives the history of objects from the keys that a transaction writes, so that no route or job can omit it. Changing what
 // is recorded changes the state: it needs a new fact version.
-import { type Group, groupCodec } from '@lockstep/auth/identity/facts.generated';
+import { accessRulePrefix } from '@lockstep/auth/identity/access-grants/records';
+import { type AccessRuleEntry, accessRuleCodec, type Group, groupCodec } from '@lockstep/auth/identity/facts.generated';
 import { groupPrefix, groupStorageKey, membersPrefix } from '@lockstep/auth/identity/keys';
 import { getMountNamespace, type MountId } from '@lockstep/contract/ids';
+import { findMountById } from '@lockstep/engine-system/mount-table';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { policyPrefix } from '@lockstep/policy/keys';
 import type { KeyChange, LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
@@ -17,13 +19,15 @@ import { appendVersion, deletionQueueKey, trimDeletions } from './records.ts';
 
 type Change = Partial<StoredVersion> & { readonly path: string };
 
-/** The objects that have one key each. Groups also have one for each member. */
+/** The objects that are stored by name. */
 const kinds = [
   { mount: 'policy', prefix: policyPrefix, folder: 'sys/policies/acl/' },
   { mount: 'service', prefix: servicePrefix, folder: 'sys/services/' },
   { mount: 'service', prefix: ownerPrefix, folder: 'sys/service-owners/' },
 ] as const;
-const prefixes = [...kinds.map(({ prefix }) => prefix), groupPrefix, membersPrefix];
+/** The keys of the identity mount that continue with a group's ID. */
+const groupPrefixes = [groupPrefix, membersPrefix, accessRulePrefix];
+const prefixes = [...kinds.map(({ prefix }) => prefix), ...groupPrefixes];
 
 /** Reports whether a mount has objects with a history. Only a transaction with a fact for such a mount needs an author. */
 export function hasHistory(mount: string): boolean {
@@ -51,7 +55,7 @@ export function recordHistory(writer: LogEntryWriteBuffer, { author }: Transacti
     }
     const changes = [
       ...keys.flatMap(describeChange),
-      ...(mount === identity ? listGroupChanges(writer, mount, keys) : []),
+      ...(mount === identity ? listIdentityChanges(writer, mount, keys) : []),
     ];
     for (const { path, ...change } of changes) {
       appendVersion(state, path, { ...defaults, ...author, ...change, timeMs });
@@ -77,29 +81,77 @@ function describeChange({ mount, key, before, after }: KeyChange): readonly Chan
   return isSame ? [] : [{ path, content: Buffer.from(definitionJson) }];
 }
 
-/** A group has a history at its ID and another at its name, because a policy may allow reading only one of those paths. */
-function listGroupChanges(
+interface GroupChange {
+  readonly id: string;
+  readonly before: Group | undefined;
+  readonly after: Group | undefined;
+  readonly keys: readonly KeyChange[];
+}
+
+function listIdentityChanges(
   writer: LogEntryWriteBuffer,
   mount: MountId,
   written: readonly KeyChange[],
 ): readonly Change[] {
-  const own = written.filter(({ key }) => key.startsWith(groupPrefix) || key.startsWith(membersPrefix));
+  const own = written.filter(({ key }) => groupPrefixes.some((prefix) => key.startsWith(prefix)));
   return [...Map.groupBy(own, ({ key }) => key.split('/')[1] ?? '')].flatMap(([id, keys]) => {
     const record = keys.find(({ key }) => key === groupStorageKey(id));
     const after = decodeGroup(writer.mount(mount).get(groupStorageKey(id)));
-    const before = record === undefined ? after : decodeGroup(record.before);
-    const [oldPaths, paths] = [listGroupPaths(before), listGroupPaths(after)];
-    const deletions = oldPaths.filter((path) => !paths.includes(path)).map((path) => ({ path, isDeletion: true }));
-    // Logins change the members of an external group, and would displace its versions.
-    const members = after?.isExternal === false ? keys.filter((change) => change !== record) : [];
-    const select = (present: 'before' | 'after', absent: 'before' | 'after'): readonly string[] =>
-      members.filter((one) => one[present] && !one[absent]).map(({ key }) => key.slice(key.lastIndexOf('/') + 1));
-    const [addedMembers, removedMembers] = [select('after', 'before'), select('before', 'after')];
-    const content = record && after && groupCodec.encode(after);
-    const isSame = isEqual(content, record && before && groupCodec.encode(before));
-    if (isSame && addedMembers.length + removedMembers.length === 0) return [];
-    return [...deletions, ...paths.map((path) => ({ path, content, addedMembers, removedMembers }))];
+    const group = { id, keys, after, before: record === undefined ? after : decodeGroup(record.before) };
+    return [...describeGroupChange(group), ...describeRuleChange(writer, mount, group)];
   });
+}
+
+/** A group has a history at its ID and another at its name, because a policy may allow reading only one of those paths. */
+function describeGroupChange({ before, after, keys }: GroupChange): readonly Change[] {
+  // Logins change the members of an external group, and would displace its versions.
+  const members = after?.isExternal === false ? keys.filter(({ key }) => key.startsWith(membersPrefix)) : [];
+  const select = (present: 'before' | 'after', absent: 'before' | 'after'): readonly string[] =>
+    members.filter((one) => one[present] && !one[absent]).map(({ key }) => key.slice(key.lastIndexOf('/') + 1));
+  const [addedMembers, removedMembers] = [select('after', 'before'), select('before', 'after')];
+  // Deleting an entity changes the members of up to a thousand groups, so their settings are not copied.
+  const [old, content] = before === after ? [] : [before, after].map((group) => group && groupCodec.encode(group));
+  if (isEqual(old, content) && addedMembers.length + removedMembers.length === 0) return [];
+  return listPathChanges(listGroupPaths(before), listGroupPaths(after), { content, addedMembers, removedMembers });
+}
+
+/** An access rule has its group's name. It refers to IDs, so a version stores the names that those had. */
+function describeRuleChange(
+  writer: LogEntryWriteBuffer,
+  mount: MountId,
+  { id, before, after, keys }: GroupChange,
+): readonly Change[] {
+  const [state, written] = [writer.mount(mount), keys.find(({ key }) => key === accessRulePrefix + id)];
+  if (isEqual(written?.before, written?.after) && before?.name.toLowerCase() === after?.name.toLowerCase()) return [];
+  const stored = state.get(accessRulePrefix + id);
+  const listPaths = (group: Group | undefined): readonly string[] =>
+    group === undefined ? [] : [`sys/access-rules/${group.name.toLowerCase()}`];
+  const oldPaths = listPaths((written === undefined ? stored : written.before) && before);
+  if (stored === undefined) return listPathChanges(oldPaths, [], {});
+  const rule = accessRuleCodec.decode(stored);
+  const listNames = (entries: readonly AccessRuleEntry[]): readonly string[] =>
+    entries.flatMap(({ groupId }) => decodeGroup(state.get(groupStorageKey(groupId)))?.name ?? []);
+  const data = {
+    requesters: listNames(rule.requesters),
+    approvers: listNames(rule.approvers),
+    emergency: listNames(rule.emergency),
+    auth_mount:
+      findMountById(writer.mount(getSiblingMounts(mount).system), rule.loginMount)?.view.path.slice(
+        'auth/'.length,
+        -1,
+      ) ?? '',
+    max_ttl: rule.maxTtlSeconds,
+  };
+  return listPathChanges(oldPaths, listPaths(after), { content: Buffer.from(JSON.stringify(data)) });
+}
+
+function listPathChanges(
+  oldPaths: readonly string[],
+  paths: readonly string[],
+  version: Partial<StoredVersion>,
+): readonly Change[] {
+  const deletions = oldPaths.filter((path) => !paths.includes(path)).map((path) => ({ path, isDeletion: true }));
+  return [...deletions, ...paths.map((path) => ({ ...version, path }))];
 }
 
 /** Clears the fields that every write changes. */

@@ -22,9 +22,12 @@ import { formatOwnerRecord } from '../services/owner-routes.ts';
 
 type Format = (content: Uint8Array) => JsonObject;
 
+const parseJson: Format = (content) => JSON.parse(Buffer.from(content).toString());
+
 /** By the pattern of the route that reads the object. */
 const formats: ReadonlyMap<string, Format> = new Map<string, Format>([
-  ['sys/services/:name', (content) => JSON.parse(Buffer.from(content).toString())],
+  ['sys/services/:name', parseJson],
+  ['sys/access-rules/:name', parseJson],
   ['sys/service-owners/:name', (content) => formatOwnerRecord(ownerRecordCodec.decode(content))],
   ['sys/policies/acl/:name*', formatPolicy],
   ['identity/group/name/:name', formatGroup],
