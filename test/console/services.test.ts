@@ -2,6 +2,8 @@
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
+import { Session } from '../integration/namespaces/tenants.fixture.ts';
+import { createShopTenant } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
@@ -100,6 +102,21 @@ describe('an operator', () => {
     expect(await runWithClusterFile(node, ['apply', '-namespace=staging'], file)).toBe('ok');
     await open(page, '#/services/shop-orders');
     expect(await copy(page, 'the run command')).toBe('lockstep run -namespace=staging -service shop-orders -- COMMAND');
+  });
+
+  browserTest('sees the one broken service of 38 first, and no result without a check', async (page) => {
+    const { admin } = await createShopTenant(new Session(node, node.rootToken), 'production');
+    for (let id = 1; id < 38; id++) await admin.write(`sys/services/shop-app-${id}`, { owner: 'shop', runs_on: job });
+    await admin.write('sys/services/shop-worker', { owner: 'shop', runs_on: job, env: { API: 'flat/shop/typo' } });
+    await page.goto(`${node.http}/ui/?namespace=production`);
+    await logIn(page, node.rootToken);
+    await page.getByText('38 services: 1 failed, 37 OK').waitFor();
+    expect(await page.getByRole('row').nth(1).innerText()).toMatch(/shop-worker.*Failed.*flat.shop.typo/s);
+    await follow(page, 'Overview');
+    await page.getByRole('list', { name: 'Status' }).getByText('1 failed, 37 OK').waitFor();
+    await page.route('**/v1/sys/service-health?*', (route) => route.abort());
+    await follow(page, 'Services');
+    await waitForRow(page, /^shop-app-1 .* Not checked$/);
   });
 
   browserTest('starts on the overview if the node has no service routes', async (page) => {

@@ -5,6 +5,7 @@ import { parsePermissions, type Permissions, unrestricted } from './api/permissi
 import { hasStatus } from './api/request.ts';
 import type { Session } from './api/session.ts';
 import { AccessPage } from './pages/access.tsx';
+import { AccessRequestsPage, listAccessRequests } from './pages/access-requests.tsx';
 import { AuditPage } from './pages/audit.tsx';
 import { CertificatesPage } from './pages/certificates.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
@@ -21,7 +22,7 @@ import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import type { HashRoute } from './router.ts';
 
-export type Access = Permissions & Pick<Session, 'mounts'>;
+export type Access = Permissions & Pick<Session, 'mounts'> & { readonly usesAccessRequests?: boolean };
 
 export interface Section {
   readonly section: string;
@@ -38,16 +39,21 @@ export async function readAccess(
   { request, namespace, tokenNamespace }: Session,
   signal: AbortSignal,
 ): Promise<Access> {
-  const [permissions, mounts] = await Promise.all([
+  const [permissions, mounts, usesAccessRequests] = await Promise.all([
     request('sys/internal/ui/resultant-acl', { query: { wildcards: 'true' }, signal }).then(
       ({ data }) => parsePermissions(data, namespace, namespace !== tokenNamespace),
       (error: unknown) => (hasStatus(error, 403) ? unrestricted : Promise.reject(error)),
     ),
     listMounts(request, 'secret', signal),
+    // Access rules authorize these requests, so the policies do not show who may send them.
+    listAccessRequests(request, { limit: 1 }, signal).then(
+      ({ groups, total }) => groups.length + total > 0,
+      (error: unknown) => !hasStatus(error, 403),
+    ),
   ]);
   const isUsable = ({ path }: Mount): boolean =>
     permissions.canBelow(`${path}/`, 'create', 'read', 'update', 'delete', 'list');
-  return { ...permissions, mounts: mounts.filter(isUsable) };
+  return { ...permissions, mounts: mounts.filter(isUsable), usesAccessRequests };
 }
 
 const managesMounts = ({ canBelow }: Access): boolean => canBelow('sys/mounts/', 'create', 'update');
@@ -119,6 +125,12 @@ export const sections: readonly Section[] = [
       ['sys/auth/', 'sys/policies/', 'sys/access/', 'sys/containment/'].some((folder) =>
         canBelow(folder, 'read', 'update', 'list'),
       ),
+  },
+  {
+    section: 'requests',
+    name: 'Temporary access',
+    Page: AccessRequestsPage,
+    isOffered: (access) => access.usesAccessRequests === true,
   },
   {
     section: 'identity',

@@ -1,0 +1,209 @@
+import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/contract/access-requests';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Requester } from '../api/request.ts';
+import { useSession } from '../api/session.ts';
+import { useQuery } from '../api/use-query.ts';
+import { ConfirmButton } from '../components/confirm-button.tsx';
+import { formatCount } from '../components/count.ts';
+import { ActionForm, Dialog, SelectField, TextField } from '../components/forms.tsx';
+import { QueryResult } from '../components/query-result.tsx';
+import { ExpiryBar, RelativeTime } from '../components/time.tsx';
+import { type Columns, PagedTable } from '../reports/paged-list.tsx';
+
+const path = 'sys/access-requests';
+const pollIntervalMs = 5_000;
+
+/** Renders `#/requests`, where one person asks for temporary membership of a group and another decides. */
+export function AccessRequestsPage(): JSX.Element {
+  const { request } = useSession();
+  const [query, refresh] = useQuery('requests', (signal) => listAccessRequests(request, {}, signal), pollIntervalMs);
+  const groups = query.kind === 'loaded' ? query.value.groups : [];
+  const columns: Columns<ReportedAccessRequest> = {
+    Requester: (one) => (
+      <>
+        {one.requester.name}
+        <p>
+          <small>
+            <RelativeTime time={one.created_time} />
+          </small>
+        </p>
+      </>
+    ),
+    Access: (one) => (
+      <>
+        <span class="mono">{one.group}</span> for {formatSeconds(one.ttl)}
+        <p class="muted">{one.reason}</p>
+      </>
+    ),
+    Status: (one) => <RequestState {...one} />,
+    Actions: (one) => <Actions item={one} onDone={refresh} />,
+  };
+  return (
+    <>
+      <header class="title">
+        <h1>Temporary access</h1>
+        <div class="buttons">
+          <RequestButton groups={groups.filter((one) => one.emergency)} isEmergency onDone={refresh} />
+          <RequestButton groups={groups.filter((one) => one.can_request)} isEmergency={false} onDone={refresh} />
+        </div>
+      </header>
+      <p>
+        An approval adds the requester to a group for a limited time. Its end revokes the credentials obtained with it.
+      </p>
+      <QueryResult query={query} resource="the access requests">
+        {({ requests, total }) => (
+          <PagedTable
+            title="Requests"
+            source={{ items: requests, total }}
+            columns={columns}
+            empty={
+              groups.length === 0
+                ? 'Nothing awaits your approval, and no access rule lets you ask for a group.'
+                : 'There are no requests.'
+            }
+          />
+        )}
+      </QueryResult>
+    </>
+  );
+}
+
+/** Lists the first requests that the caller may see, open ones first, and the groups that it may ask for. */
+export async function listAccessRequests(
+  request: Requester,
+  page: { readonly limit?: number },
+  signal: AbortSignal,
+): Promise<AccessRequestList> {
+  return (await request(path, { query: { list: 'true', ...page }, signal })).data as AccessRequestList;
+}
+
+/** Never rounds, because an approver decides on this duration. */
+function formatSeconds(seconds: number): string {
+  if (seconds % 3_600 === 0) return formatCount(seconds / 3_600, 'hour');
+  return seconds % 60 === 0 ? formatCount(seconds / 60, 'minute') : formatCount(seconds, 'second');
+}
+
+const stateLabels = {
+  pending: ['warning', 'Awaits approval'],
+  active: ['ok', 'Active'],
+  denied: ['failed', 'Denied'],
+  ended: ['', 'Ended'],
+} as const;
+
+function RequestState(item: ReportedAccessRequest): JSX.Element {
+  const { state, reviewer, emergency } = item;
+  const [style, label] = stateLabels[state];
+  const decision = emergency ? 'Emergency, reviewed' : state === 'denied' ? 'Decided' : 'Approved';
+  return (
+    <>
+      <span class={`result ${style}`}>{label}</span>{' '}
+      {state === 'active' ? (
+        <ExpiryBar fromMs={Date.parse(item.start_time ?? '')} untilMs={Date.parse(item.end_time)} />
+      ) : null}
+      {state === 'ended' ? <small>because {item.end_reason}</small> : null}
+      {item.needs_review ? <p class="result failed">Emergency, not reviewed</p> : null}
+      {reviewer === null ? null : (
+        <p>
+          <small>
+            {decision} by {reviewer.name}
+          </small>
+        </p>
+      )}
+    </>
+  );
+}
+
+function Actions({ item, onDone }: { readonly item: ReportedAccessRequest; readonly onDone: () => void }): JSX.Element {
+  const { request } = useSession();
+  const subject = `${item.requester.name}'s ${item.emergency ? 'emergency ' : ''}access to ${item.group}`;
+  const revocation = item.state === 'active' ? 'The access ends now, with the credentials obtained with it.' : '';
+  const approval = item.emergency
+    ? 'This completes the review, and does not extend the access.'
+    : `The access starts now, and lasts ${formatSeconds(item.ttl)}.`;
+  const renderButton = (label: 'Approve' | 'Deny' | 'End', effect: string): JSX.Element => (
+    <ConfirmButton
+      label={label}
+      name={subject}
+      question={`${label} ${subject}?`}
+      isDangerous={label !== 'Approve'}
+      onConfirm={async () => {
+        await request(`${path}/${encodeURIComponent(item.id)}/${label.toLowerCase()}`, { method: 'POST', body: {} });
+        onDone();
+      }}
+    >
+      {effect} The reason given is{' '}
+      <q>
+        <bdi>{item.reason}</bdi>
+      </q>
+      .
+    </ConfirmButton>
+  );
+  return (
+    <span class="buttons spaced">
+      {item.can_approve ? renderButton('Approve', approval) : null}
+      {item.can_approve ? renderButton('Deny', revocation) : null}
+      {item.can_end && !(item.can_approve && item.state === 'pending') ? renderButton('End', revocation) : null}
+    </span>
+  );
+}
+
+function RequestButton({
+  groups,
+  isEmergency,
+  onDone,
+}: {
+  readonly groups: readonly RequestableGroup[];
+  readonly isEmergency: boolean;
+  readonly onDone: () => void;
+}): JSX.Element | null {
+  const { request } = useSession();
+  const [chosen, choose] = useState<RequestableGroup>();
+  if (groups.length === 0) return null;
+  const [label, close] = [isEmergency ? 'Take emergency access' : 'Request access', () => choose(undefined)];
+  const submit = async (field: (name: string) => string): Promise<void> => {
+    const body = { group: field('group'), reason: field('reason'), ttl: field('ttl').trim(), emergency: isEmergency };
+    await request(path, { method: 'POST', body });
+    close();
+    onDone();
+  };
+  return (
+    <>
+      <button type="button" class={isEmergency ? 'quiet' : undefined} onClick={() => choose(groups[0])}>
+        {label}
+      </button>
+      {chosen === undefined ? null : (
+        <Dialog title={label} onClose={close}>
+          <p class="muted">
+            {isEmergency
+              ? 'The access starts at once, and an approver reviews it afterwards.'
+              : 'The access starts when a colleague approves it.'}
+          </p>
+          <ActionForm
+            submitLabel={isEmergency ? 'Take access' : 'Send request'}
+            isDangerous={isEmergency}
+            onCancel={close}
+            onSubmit={submit}
+          >
+            <SelectField
+              name="group"
+              label="Group"
+              value={chosen.name}
+              choices={groups.map(({ name }) => ({ value: name, label: name }))}
+              onChange={(name) => choose(groups.find((one) => one.name === name))}
+            />
+            <TextField
+              key={chosen.name}
+              name="ttl"
+              label="Duration"
+              value={chosen.max_ttl < 3_600 ? `${chosen.max_ttl}s` : '1h'}
+              hint={`At most ${formatSeconds(chosen.max_ttl)}`}
+              required
+            />
+            <TextField name="reason" label="Reason" required />
+          </ActionForm>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,91 @@
+// Two people use temporary access in a real browser. The later tests continue with the pages of the first.
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { Session } from '../integration/namespaces/tenants.fixture.ts';
+import { prepareNamespace, rule } from '../integration/services/team.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
+import { type ConsolePage, findChromium, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
+
+const executable = findChromium();
+let node: TestNode;
+let browser: Browser;
+let root: Session;
+let ann: ConsolePage & { readonly session: Session };
+let ben: ConsolePage;
+
+beforeAll(async () => {
+  if (executable === undefined) return;
+  [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
+  root = new Session(node, node.rootToken);
+  await prepareNamespace(root);
+  await root.write('flat/shop/orders', { key: 'made-up' });
+  await root.write('sys/policies/acl/shop-read', { policy: rule('flat/shop/*', 'read') });
+  await root.write('identity/group/name/shop-production', { policies: ['shop-read'] });
+  const addMember = async (user: string, group: string) => {
+    const { session, entityId } = await root.logIn(user);
+    await root.write(`identity/group/name/${group}`, { member_entity_ids: [entityId] });
+    return { session, ...(await openSeparateConsolePage(browser, node.http)) };
+  };
+  [ann, ben] = [await addMember('ann', 'shop'), await addMember('ben', 'leads')];
+  const parties = { requesters: ['shop'], approvers: ['leads'], emergency: ['shop'] };
+  await root.write('sys/access-rules/shop-production', { ...parties, auth_mount: 'userpass', max_ttl: '4h' });
+});
+beforeEach(({ skip }) => skip(executable === undefined, 'chromium is not installed'));
+afterEach(() => expect([ann, ben].flatMap((one) => one?.errors ?? [])).toEqual([]));
+afterAll(async () => {
+  await browser?.close();
+  await node?.close();
+});
+
+const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+const waitForRow = (page: Page, name: RegExp) => page.getByRole('row', { name }).waitFor();
+const readSecret = () => ann.session.status('GET', 'flat/shop/orders');
+
+async function openRequests(page: Page, user: string): Promise<void> {
+  await logInWithPassword(page, user, 'correct horse');
+  await page.getByRole('link', { name: 'Temporary access' }).click();
+}
+
+async function decide(page: Page, action: string): Promise<void> {
+  await page.getByRole('button', { name: `${action} ann's` }).click();
+  await press(page, action);
+}
+
+test('one person asks, another approves, and the first ends the access', async () => {
+  await openRequests(ann.page, 'ann');
+  await press(ann.page, 'Request access');
+  await ann.page.getByLabel('Reason').fill('Orders fail since 14:00, see INC-1234');
+  await ann.page.getByLabel('Duration').fill('5h');
+  await press(ann.page, 'Send request');
+  await ann.page.getByRole('alert').getByText('4h').waitFor();
+  await ann.page.getByLabel('Duration').fill('150m');
+  await press(ann.page, 'Send request');
+  await waitForRow(ann.page, /^ann .* shop-production for 150 minutes .*INC-1234 Awaits approval End /);
+  expect(await readSecret()).toBe(403);
+
+  await openRequests(ben.page, 'ben');
+  await decide(ben.page, 'Approve');
+  await waitForRow(ann.page, /Active .* Approved by ben/);
+  expect(await readSecret()).toBe(200);
+  await decide(ann.page, 'End');
+  await waitForRow(ann.page, /Ended/);
+  expect(await readSecret()).toBe(403);
+});
+
+test('a denied request gives no access', async () => {
+  await ann.session.write('sys/access-requests', { group: 'shop-production', reason: 'Curious' });
+  await decide(ben.page, 'Deny');
+  await waitForRow(ben.page, /Curious Denied/);
+  expect(await readSecret()).toBe(403);
+});
+
+test('emergency access starts at once, and awaits a review', async () => {
+  await press(ann.page, 'Take emergency access');
+  await ann.page.getByLabel('Reason').fill('The shop is down');
+  await press(ann.page, 'Take access');
+  await waitForRow(ben.page, /Active .* Emergency, not reviewed/);
+  expect(await readSecret()).toBe(200);
+  await decide(ben.page, 'Approve');
+  await waitForRow(ben.page, /Emergency, reviewed by ben/);
+});
