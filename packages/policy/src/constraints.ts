@@ -29,6 +29,8 @@ export interface AclRequestInput {
    */
   readonly fields?: Fields;
   readonly pathParameters?: { readonly [name: string]: string };
+  /** True if the request stands for any parameters, and so violates every constraint on them. */
+  readonly hasUnknownParameters?: boolean;
   /** Requested wrapping TTL, or undefined if the response is not wrapped. */
   readonly wrapSeconds: number | undefined;
 }
@@ -41,6 +43,8 @@ export function findConstraintViolation(
   const violation = findWrappingViolation(constraints, given.wrapSeconds);
   if (violation !== undefined) return violation;
   if (isListOperation(capability) || capability === 'delete') return undefined;
+  if (given.hasUnknownParameters === true && constraints.allowed.size + constraints.denied.size > 0)
+    return 'this operation needs a rule without constraints';
   const { parameters, fields = {} } = given;
   const [batchName = '', batch] = Object.entries(fields).find(([, spec]) => spec.itemFields !== undefined) ?? [];
   // A request that consists of a batch is judged by its items, so that a rule for single requests fits it too.

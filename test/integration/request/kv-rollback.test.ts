@@ -43,3 +43,21 @@ test('a rollback honors check-and-set, and refuses a deleted or missing version'
   expect(await rollBack(1, 2)).toBe(200);
   expect(await root.read('data', 'secret/data/b')).toMatchObject({ data: { key: 'one' }, metadata: { version: 3 } });
 });
+
+test("one namespace's rule does not hide the constraints of another from a rollback or copy", async () => {
+  const tenant = await root.createTenant('team');
+  await root.write('sys/auth/userpass', { type: 'userpass' });
+  const { session, entityId } = await root.logIn('ann', ['outer']);
+  await root.write('sys/policies/acl/outer', { policy: rule('team/secret/data/*', 'create') });
+  await root.in('team').write('identity/group', { policies: ['inner'], member_entity_ids: [entityId] });
+  await tenant.write('sys/mounts/secret', { type: 'kv-v2' });
+  await tenant.write('secret/data/a', { data: { key: 'one' } });
+  for (const [status, constraints] of [
+    [403, 'denied_parameters = { data = [], version = [] }'],
+    [200, ''],
+  ] as const) {
+    await tenant.write('sys/policies/acl/inner', { policy: rule('secret/data/a', 'read update', constraints) });
+    expect(await session.status('POST', 'team/secret/rollback/a', { version: 1 })).toBe(status);
+    expect(await session.status('POST', 'team/secret/copy/a', { to: 'b' })).toBe(status);
+  }
+});

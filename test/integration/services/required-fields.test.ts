@@ -1,10 +1,11 @@
-import { afterAll, expect, test } from 'vitest';
+import { openClient } from '@lockstep/client/grpc-client';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
 import { createTeam, job, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
-const node = await startTestNode();
+const node = await startTestNode({ hasTls: true });
 afterAll(() => node.close());
 const root = new Session(node, node.rootToken);
 await prepareNamespace(root);
@@ -67,6 +68,15 @@ test.each([
     expect(await writer.status('PATCH', `secret/data/${name}`, { data: { note: null } })).toBe(withoutNote);
   },
 );
+
+test('gRPC refuses the write too, and can force it', async () => {
+  await declare('grpc');
+  const client = openClient({ addresses: [node.grpc], caFile: node.caFile, token: writer.token });
+  onTestFinished(() => client.close());
+  const request = { path: 'grpc', data: { note: 'n' } };
+  expect(await client.kv.put(request)).toMatchObject({ kind: 'refused' });
+  expect(JSON.stringify(await client.kv.put({ ...request, options: force }))).toMatch(/applied.*removes or empties/);
+});
 
 test('a deletion is allowed but does not end the check, and an error hides an unreadable service', async () => {
   await declare('hidden');

@@ -3,7 +3,6 @@ import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Acl } from '@lockstep/policy/acl';
 import { findEquivalentPathRefusal } from '@lockstep/policy/policy-path';
-import { findNeedObstacle } from '@lockstep/service/allows-need';
 import type { ResolvedRoute } from '../../resolution.ts';
 import type { Authorizer } from '../../runtime-interfaces.ts';
 import type { ScopedRequest } from '../../scope.ts';
@@ -51,9 +50,8 @@ export class ImpliedRequests {
       fields: found.kind === 'found' ? found.match.route.fields : {},
       pathParameters: {},
     };
-    const isConstrained = findNeedObstacle(acl, target, capability) === 'constrained';
-    if (isConstrained && readBody === undefined) this.#deny(implied, 'this operation needs a rule without constraints');
-    const data = (isConstrained ? readBody?.() : undefined) ?? {};
+    // A client without the capability must not make the node decode a secret.
+    const data = (acl.capabilities(path).includes(capability) ? readBody?.() : undefined) ?? 'unknown';
     requireAllowedByPolicy(this.#runtime, request, {
       acl,
       now: call.now,

@@ -22,8 +22,8 @@ export interface AccessCheck {
   readonly target?: CanonicalRequestTarget;
   /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
   readonly canWrap?: boolean;
-  /** Replaces the request's body. */
-  readonly data?: ApiRequest['data'];
+  /** Replaces the request's body. No constraint allows an unknown one. */
+  readonly data?: ApiRequest['data'] | 'unknown';
 }
 
 /**
@@ -78,6 +78,7 @@ export function getPolicyInput(
   { fields, pathParameters }: CanonicalRequestTarget,
   { canWrap = true, data = body }: Partial<AccessCheck>,
 ): AclRequestInput {
+  if (data === 'unknown') return { parameters: {}, hasUnknownParameters: true, wrapSeconds: undefined };
   const seconds = wrapTtl === undefined ? 0 : parseDuration('X-Vault-Wrap-TTL', wrapTtl);
   return {
     parameters: data,
