@@ -105,6 +105,7 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
     await waitUntil(() => !revoked.includes(readLoaded(machine)['DB_USERNAME']));
     await cluster.query({ username: readLoaded(machine)['DB_USERNAME'], password: readLoaded(machine)['DB_PASSWORD'] });
     await machine.agent?.stop();
+    expect(await readRollout('halt')).toMatchObject({ waiting: expect.arrayContaining([`halt-${index}`]) });
     // A reboot also loses the agent's state.
     if (index > 0) rmSync(join(machine.folder, 'run'), { recursive: true });
     await machine.startAgent();

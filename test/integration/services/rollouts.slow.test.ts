@@ -203,6 +203,22 @@ test('a containment stays open while a host runs an exposed version, even after 
   expect(listPaths(await readOpen())).toEqual([]);
 });
 
+test('a containment lists a later copy of an exposed secret while a rollout retains it', async () => {
+  const { name, path, secret, put, declare, a, d } = await startService();
+  const operator = new Client({ node });
+  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
+  await operator.contain(d.name);
+  await root.write(`secret/copy/${secret}`, { to: 'shop/copy' });
+  await declare({ env: { A: 'secret/shop/copy' } });
+  await team.write(`${path}/rollout`, { now: true });
+  await a.ask();
+  await put('two');
+  await root.write('secret/data/shop/copy', { data: { key: 'two' } });
+  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
+  await root.write('secret/destroy/shop/copy', { versions: [1] });
+  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
+});
+
 test('a version whose number is reused after a restore is a new revision', async () => {
   const { put, a, b } = await startService();
   const operator = new Client({ node });

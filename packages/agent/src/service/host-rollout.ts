@@ -132,10 +132,15 @@ export class HostRollout {
     return isHeld && held.every(Boolean);
   }
 
-  /** Ends the background work, and forgets the revisions. */
-  reset(): void {
+  /** Ends the background work. The program still runs the settled revision, so the host's last report names it. */
+  stop(): void {
     this.#endTrial();
     this.#replaceWatches([]);
+  }
+
+  /** Forgets a service that has been removed. */
+  reset(): void {
+    this.stop();
     [this.settled, this.#assignment] = [undefined, undefined];
   }
 

@@ -143,7 +143,7 @@ class RunningService implements Workload {
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
     await this.#loop.stop();
-    this.#rollout?.reset();
+    this.#rollout?.stop();
     this.#stopWatching();
     this.#hold?.clear();
     await (revoke ? this.#remove() : this.#running?.workload.stop({ revoke }));

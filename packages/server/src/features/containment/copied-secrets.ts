@@ -10,6 +10,7 @@ import { findScope, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createItem, findItemMount, isItemOpen, type ItemMount } from './items.ts';
 import { copiesPerStatusMax } from './limits.ts';
+import { filterRetainedItems } from './retained-items.ts';
 
 interface ExposedSecret {
   readonly item: ContainmentItem;
@@ -41,14 +42,16 @@ export async function* scanRelatedSecrets(
   }
 }
 
-/** Returns an item for each copy that has an exposed value now, unless a stored item covers it. */
+/** Returns an item for each copy that has an exposed value now or in a rollout, unless a stored item covers it. */
 export async function findLateCopies(
   runtime: StateReader,
   stored: readonly ContainmentItem[],
+  nowMs: number,
 ): Promise<readonly ContainmentItem[]> {
   const byName = Map.groupBy(stored, ({ mount, name }) => `${mount} ${name}`);
   const found = new Map<string, ContainmentItem>();
   const pacer = { yieldedAtMs: performance.now() };
+  const replaced: ContainmentItem[] = [];
   let count = 0;
   for await (const secret of scanSecrets(runtime, stored))
     for await (const copy of secret.catalog.iterateCopies(secret.state, secret.item.name)) {
@@ -58,10 +61,12 @@ export async function findLateCopies(
         return [...found.values(), ...(stored.some(({ id }) => id === rest.id) ? [] : [rest])];
       }
       const key = `${secret.item.mount} ${copy.name}`;
-      if (!found.has(key) && isUnlisted(runtime, secret, copy, byName.get(key) ?? []))
-        found.set(key, createCopyItem(secret, copy));
+      if (found.has(key) || !isUnlisted(runtime, secret, copy, byName.get(key) ?? [])) continue;
+      const item = createCopyItem(secret, copy);
+      if (isItemOpen(runtime, item, 0)) found.set(key, item);
+      else if (!byName.has(key)) replaced.push(item);
     }
-  return [...found.values()];
+  return [...found.values(), ...(await filterRetainedItems(runtime, replaced, nowMs))];
 }
 
 function isUnlisted(
@@ -76,7 +81,7 @@ function isUnlisted(
   const isCovered = own.some(
     (one) => one.id === item.id || one.dismissedMs > copy.copiedMs || isItemOpen(runtime, one, 0),
   );
-  return !isCovered && isItemOpen(runtime, item, 0);
+  return !isCovered;
 }
 
 function createCopyItem({ item, catalog }: ExposedSecret, { name, copiedMs }: SecretCopy): ContainmentItem {

@@ -161,7 +161,7 @@ export async function findLateItems(
   const items = [
     ...(home === undefined ? [] : listLoginItems(runtime, home, containment)),
     ...(await findRedefinedLogins(runtime, containment, stored)),
-    ...(await findLateCopies(runtime, stored)),
+    ...(await findLateCopies(runtime, stored, call.now)),
     ...(await findLateExternalLogins(runtime, containment, search)),
     ...(await findExternalCredentialLogins(runtime, containment, {
       items: stored,

@@ -124,7 +124,7 @@ export async function readStatus(
   const isLast = stored.isFinished && open.size === 0;
   const late = isLast
     ? await findLateItems(runtime, call, containment, { stored: items, flushMembers })
-    : await findLateCopies(runtime, items);
+    : await findLateCopies(runtime, items, call.now);
   const rest = [...items.filter(({ kind }) => kind === 'entity'), ...late];
   for (const item of await filterUnresolvedItems(runtime, call, rest, { containment, flushMembers })) open.add(item);
   const lists = await formatLists(runtime, call, [...open], page);
