@@ -178,7 +178,7 @@ describe('a host group', () => {
   test('can mint nothing without services', () => {
     const derived = expandHostGroup('web', [], createEnvironment());
     expect(derived.map(({ path }) => path)).toEqual(['sys/policies/acl/hosts-web', 'auth/approle/role/hosts-web']);
-    expect(listGrants(toAcl(derived), 'update')).toEqual(['spiffe/trust_bundle/report', 'sys/hosts/self']);
+    expect(listGrants(toAcl(derived), 'update')).toEqual(['spiffe/trust_bundle/report', 'sys/hosts/self', 'sys/services/+/rollout']);
   });
 
   test.each([2, 200])(
@@ -194,7 +194,7 @@ describe('a host group', () => {
       }));
       expect(() => expandHostGroup('web', services, createEnvironment())).toThrow('at most 256 services');
       const acl = toAcl(expandHostGroup('web', services.slice(1), createEnvironment()));
-      expect(listGrants(acl, 'read')).toEqual(['sys/events/subscribe/*', 'sys/hosts/self']);
+      expect(listGrants(acl, 'read')).toEqual(['sys/events/subscribe/*', 'sys/hosts/self', 'sys/services/+/rollout']);
       expect(services.filter(({ name }) => acl.allowsEvent(`sys/services/${name}`, 'service/write'))).toHaveLength(256);
     },
   );

@@ -112,8 +112,8 @@ it('follows the renewal and revocation of a lease in a file that cannot be rende
   };
   const machine = await startMachine('unrendered', orders);
   const [app, db] = [findFile(machine, 'app'), findFile(machine, 'db')];
-  await cluster.write('secret/data/shared/unrendered', { data: { other: 'second' } });
-  await machine.waitFor(() => findFile(machine, 'app')?.state === 'outdated');
+  // No version has had this field, so there is no last good value.
+  orders.files.app.template = '{{ db.username }} {{ api.other }}';
 
   // A start renews the lease.
   await machine.start({ orders });

@@ -128,8 +128,10 @@ it('follows a changed definition without a poll, and replaces only what has chan
   expect(await cluster.listLeases(KEPT)).toHaveLength(1);
   expect(await waitForService(machine, 'changing', isReady)).toMatchObject({ service: { version: 2 } });
 
-  // A service whose new secret is missing keeps its variables, and is not ready.
+  // A service whose new secret is missing keeps its variables. Once its halted rollout is overridden, it is not ready.
   await declareService(node, 'changing', { env: { KEPT, API: 'secret/shop/late' } });
+  await expect.poll(() => node.data('GET', 'sys/services/changing/rollout')).toMatchObject({ state: 'halted' });
+  await cluster.write('sys/services/changing/rollout', { now: true });
   await waitForService(machine, 'changing', ({ files }) => files.some(({ state }) => state === 'outdated'));
   expect(readVariables(machine, 'changing/env')).toMatchObject({ API_KEY: 'hunter2' });
   expect(await runAgentCommand(machine, 'status')).toMatchObject({
