@@ -53,7 +53,7 @@ describe('buf', () => {
     onTestFinished(() => rmSync(folder, { recursive: true }));
     cpSync(join(repositoryRoot, 'protos'), folder, { recursive: true });
     const file = join(folder, 'lockstep/kv/v1/kv.proto');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('cas = 1;', 'cas = 2;'));
+    writeFileSync(file, readFileSync(file, 'utf8').replace('cas = 1;', 'cas = 99;'));
     expect(() => checkProtoBackwardCompatibility(folder)).toThrow('"cas"');
   });
 });

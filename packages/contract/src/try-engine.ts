@@ -405,6 +405,7 @@ class EngineRunner {
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,
       supersedes: undefined,
+      authorize: () => undefined,
       noteLogin: () => undefined,
       from: from ?? { address: '127.0.0.1', certificate: undefined },
       body: undefined,

@@ -51,8 +51,8 @@ export const mutants: readonly ServerMutant[] = [
     patches: [
       {
         module: '/engine-kv/src/write-secret.ts',
-        from: 'mergePatch(before.data, patch));\n  requireCas(',
-        to: "mergePatch(before.data, patch));\n  if (request.options['cas'] !== undefined) requireCas(",
+        from: '  requireCas(call,',
+        to: "  if (operation !== 'patch' || options['cas'] !== undefined) requireCas(call,",
       },
     ],
   },

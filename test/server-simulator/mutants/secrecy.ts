@@ -47,7 +47,7 @@ export const mutants: readonly ServerMutant[] = [
     patches: [
       {
         module: '/engine-kv/src/write-secret.ts',
-        from: 'mergePatch(before.data, patch));',
+        from: 'replyName: undefined });',
         to: "$& throw new LockstepError('invalid-input', JSON.stringify(patch));",
       },
     ],
