@@ -28,6 +28,8 @@ describe('a PKCS#11 library', () => {
     await hsm.createKey('p521', 'EC:secp521r1');
     await hsm.createKey('ed', 'EC:edwards25519');
     await hsm.createKey('rsa', 'rsa:2048');
+    await hsm.createKey('piv', 'EC:prime256v1', '--always-auth');
+    await hsm.createKey('piv-rsa', 'rsa:2048', '--always-auth');
     await hsm.createKey('aes', 'AES:32');
   });
   afterAll(() => hsm?.[Symbol.dispose]());
@@ -49,6 +51,8 @@ describe('a PKCS#11 library', () => {
     ['p256', 'ec', 'sha256', false],
     ['p384', 'ec', 'sha384', false],
     ['p521', 'ec', 'sha512', false],
+    ['piv', 'ec', 'sha256', false],
+    ['piv-rsa', 'rsa', 'sha256', true],
     ['ed', 'ed25519', null, false],
     ['rsa', 'rsa', 'sha256', false],
     ['rsa', 'rsa', 'sha384', false],
@@ -75,6 +79,7 @@ describe('a PKCS#11 library', () => {
     ['aes', 'aes-gcm', undefined],
     ['aes', 'aes-gcm', 'own-nonce'],
     ['aes', 'aes-gcm', 'zero-nonce'],
+    ['piv-rsa', 'rsa-oaep-sha1', undefined],
     ['rsa', 'rsa-oaep-sha1', undefined],
   ] as const)('decrypts what it encrypted with %s (%s, fault: %s)', async (label, cipher, fault) => {
     hsm.setFault(fault);
@@ -82,6 +87,24 @@ describe('a PKCS#11 library', () => {
     const encrypted = await libraries.call(login, 'encrypt', request, signal);
     expect(encrypted.cipher).toBe(cipher);
     expect(await libraries.call(login, 'decrypt', { key: byLabel(label), ...encrypted }, signal)).toEqual(message);
+  });
+
+  test('does not lock the token with a key that needs the PIN for each use', async () => {
+    const request = {
+      key: byLabel('piv'),
+      keyType: 'ec',
+      hash: 'sha256',
+      isPss: false,
+      data: Buffer.alloc(32, 1),
+    } as const;
+    const signWithCard = () => libraries.call(login, 'sign', request, signal);
+    await Promise.all([signWithCard(), signWithCard()]);
+    const before = countLogins();
+    hsm.setFault('final-try');
+    await expect(signWithCard()).rejects.toThrow('one more wrong PIN');
+    hsm.setFault('changed-pin');
+    for (const _ of [1, 2, 3]) await expect(signWithCard()).rejects.toThrow('rejected the PIN');
+    expect(countLogins()).toBe(before + 1);
   });
 
   test('names what is missing, ambiguous or unsuitable', async () => {

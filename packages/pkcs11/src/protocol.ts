@@ -84,6 +84,11 @@ export function isSlotNumber(text: string): boolean {
   return /^(?:\d{1,19}|0x[0-9a-f]{1,16})$/i.test(text);
 }
 
+/** Reports whether a text is a `CKA_ID` in hexadecimal, which may start with `0x`. */
+export function isKeyId(text: string): boolean {
+  return /^(?:0x)?(?:[0-9a-f]{2})+$/i.test(text);
+}
+
 export function describeToken({ label, serial, slot }: TokenSelector): string {
   const parts = [label && `"${label}"`, serial && `with serial ${serial}`, slot && `in slot ${slot}`];
   return `token ${parts.filter((part) => part !== '').join(' ')}`;

@@ -11,6 +11,7 @@ export const softHsmLibrary = '/usr/lib/softhsm/libsofthsm2.so';
  * - `lose-session`, `log-out`: happen once.
  * - `own-nonce`: the token replaces the nonce of AES-GCM. With `zero-nonce`, it also requires a buffer of zeros.
  * - `final-try`: the token reports that one more wrong PIN would lock it.
+ * - `changed-pin`: every login fails. SoftHSM itself does not notice a PIN that another process has changed.
  * - `cannot-sign`: keys have `CKA_SIGN` set to false, which `pkcs11-tool` cannot arrange.
  */
 export type LibraryFault =
@@ -22,6 +23,7 @@ export type LibraryFault =
   | 'own-nonce'
   | 'zero-nonce'
   | 'final-try'
+  | 'changed-pin'
   | 'cannot-sign';
 
 /** A SoftHSM token in a temporary directory, behind a library that counts calls and injects faults. */

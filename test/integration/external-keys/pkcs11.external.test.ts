@@ -56,6 +56,14 @@ describe('external keys in a PKCS#11 token', () => {
     for (const node of cluster.nodes) await expectToSign(node, 'pki', 'hsm:root');
   });
 
+  test('every node signs with a key that needs the PIN for each use', async () => {
+    await hsm.createKey('piv', 'EC:prime256v1', '--always-auth');
+    await mountWithKey(leader, 'piv', 'hsm:piv', { label: 'piv' });
+    for (const node of cluster.nodes) await expectToSign(node, 'piv', 'hsm:piv');
+    await leader.data('DELETE', 'sys/mounts/piv');
+    await leader.data('DELETE', `${configs}/hsm/keys/piv`);
+  });
+
   test.each([
     ['rsa:2048', { use_pss: true }],
     ['EC:secp521r1', {}],

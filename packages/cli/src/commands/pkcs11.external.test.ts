@@ -67,6 +67,15 @@ describe('a node with a PKCS#11 token', () => {
     await restart(seal);
   });
 
+  test("takes OpenBao's settings, and selects one of a smart card's keys by its ID", async () => {
+    for (const id of ['03', '04']) await hsm.createKey('card', 'rsa:2048', '--id', id, '--always-auth');
+    // Each restart unseals with the key of the previous step.
+    for (const key of [{ key_label: 'card', key_id: '0x03' }, { key_label: undefined, key_id: '04' }, {}]) {
+      await restart({ ...seal, ...key, mechanism: 'RSA_PKCS_OAEP' });
+      expect(await cluster.lockstep('seal add pkcs11')).toMatchObject({ code: 0 });
+    }
+  });
+
   test('doctor names a node whose token cannot unseal it', async () => {
     hsm.setFault('removed');
     const { code, out } = await cluster.lockstep('doctor');

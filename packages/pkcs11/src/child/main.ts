@@ -1,5 +1,5 @@
 // The entry point of the child process. Its only argument is the path of the library.
-import { type ChildRequest, type ChildResponse, Pkcs11Error } from '../protocol.ts';
+import { type ChildRequest, type ChildResponse, Pkcs11Error, type TokenOperations } from '../protocol.ts';
 import { type Cryptoki, loadCryptoki } from './cryptoki.ts';
 import { createOperations } from './operations.ts';
 import { LoginRequiredError, TokenSession } from './token-session.ts';
@@ -13,9 +13,12 @@ function serve(path: string): void {
     try {
       const cryptoki = loaded?.cryptoki ?? (await loadCryptoki(path));
       loaded ??= { cryptoki, session: new TokenSession(cryptoki) };
+      const [{ session }, login] = [loaded, { pin: Buffer.from(pin), mayLogIn }];
+      const open = (handle: bigint): TokenOperations =>
+        createOperations(cryptoki, handle, (start) => session.startWithLogin(token, login, handle, start));
       // The cast is safe because `Pkcs11Libraries.call` relates the argument to the operation.
-      const run = (handle: bigint): unknown => createOperations(cryptoki, handle)[operation](argument as never);
-      return { result: loaded.session.run(token, { pin: Buffer.from(pin), mayLogIn }, run) };
+      const run = (handle: bigint): unknown => open(handle)[operation](argument as never);
+      return { result: session.run(token, login, run) };
     } catch (error) {
       if (error instanceof LoginRequiredError) return { loginTo: error.tokenId };
       if (error instanceof Pkcs11Error) return { reason: error.reason, message: error.message };

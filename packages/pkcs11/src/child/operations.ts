@@ -35,6 +35,7 @@ interface Session {
   readonly cryptoki: Cryptoki;
   readonly handle: bigint;
   readonly keys: TokenKeys;
+  readonly startWithLogin: (start: () => void) => void;
 }
 
 interface Mechanism {
@@ -42,9 +43,13 @@ interface Mechanism {
   readonly parameters?: Buffer;
 }
 
-export function createOperations(cryptoki: Cryptoki, handle: bigint): TokenOperations {
+export function createOperations(
+  cryptoki: Cryptoki,
+  handle: bigint,
+  startWithLogin: Session['startWithLogin'],
+): TokenOperations {
   const keys = new TokenKeys(cryptoki, handle);
-  const session = { cryptoki, handle, keys };
+  const session = { cryptoki, handle, keys, startWithLogin };
   return {
     logIn: () => undefined,
     readPublicKey: (key) =>
@@ -59,7 +64,7 @@ export function createOperations(cryptoki: Cryptoki, handle: bigint): TokenOpera
       const jwk = keys.readPublicKey(keys.require('private', key, ['rsa'], ['CKA_DECRYPT']), key);
       const publicKey = createPublicKey({ key: jwk, format: 'jwk' });
       if ((publicKey.asymmetricKeyDetails?.modulusLength ?? 0) < 2048)
-        throw new Pkcs11Error('misconfigured', `private key "${key.label}" must have at least 2048 bits`);
+        throw new Pkcs11Error('misconfigured', `private key "${key.label || key.id}" must have at least 2048 bits`);
       return { cipher, ciphertext: publicEncrypt({ key: publicKey, oaepHash: getOaepHash(cipher) }, plaintext) };
     },
     decrypt: (request) => decrypt(session, request),
@@ -125,13 +130,16 @@ function getOaepHash(cipher: CipherName): string {
 
 /** Runs a single-part operation. */
 function transform(
-  { cryptoki: { call, pack }, handle }: Session,
+  { cryptoki: { call, pack }, handle, keys, startWithLogin }: Session,
   operation: 'Sign' | 'Encrypt' | 'Decrypt',
   { mechanism: { type, parameters }, key }: { readonly mechanism: Mechanism; readonly key: bigint },
   input: Uint8Array,
 ): Buffer {
   const [output, length] = [Buffer.alloc(outputBytesMax), pack(outputBytesMax)];
-  call(`C_${operation}Init`, handle, pack(type, parameters ?? 0, parameters?.length ?? 0), key);
+  const start = (): void =>
+    call(`C_${operation}Init`, handle, pack(type, parameters ?? 0, parameters?.length ?? 0), key);
+  if (type !== CKM_AES_GCM && keys.needsOwnLogin(key)) startWithLogin(start);
+  else start();
   call(`C_${operation}`, handle, Buffer.from(input), input.length, output, length);
   return output.subarray(0, Number(length.readBigUInt64LE()));
 }

@@ -1,6 +1,6 @@
 import { outputBytesMax } from '../limits.ts';
 import { type KeySelector, Pkcs11Error } from '../protocol.ts';
-import { type Cryptoki, readWords, wordBytes } from './cryptoki.ts';
+import { type Cryptoki, CryptokiError, readWords, wordBytes } from './cryptoki.ts';
 
 const objectClasses = { public: 2, private: 3, secret: 4 } as const;
 export type KeyClass = keyof typeof objectClasses;
@@ -19,6 +19,7 @@ const attributes = {
   CKA_EXTRACTABLE: 0x162,
   CKA_EC_PARAMS: 0x180,
   CKA_EC_POINT: 0x181,
+  CKA_ALWAYS_AUTHENTICATE: 0x202,
 } as const;
 type Attribute = keyof typeof attributes;
 
@@ -88,6 +89,17 @@ export class TokenKeys {
         throw new Pkcs11Error('misconfigured', `${name} must have ${attribute} set to ${expected}`);
     }
     return { handle, type };
+  }
+
+  /** Reports whether a private key needs the PIN for each use, as the signing key of a PIV card does. */
+  needsOwnLogin(handle: bigint): boolean {
+    try {
+      return this.#read(handle, 'CKA_ALWAYS_AUTHENTICATE').some(Boolean);
+    } catch (error) {
+      // Some tokens do not know the attribute. The operation itself reports any other failure.
+      if (error instanceof CryptokiError) return false;
+      throw error;
+    }
   }
 
   /** Returns the public half of a private key as a JWK. */

@@ -9,6 +9,7 @@ const CKF_USER_PIN_FINAL_TRY = 0x20000;
 const CKF_USER_PIN_LOCKED = 0x40000;
 const CKS_RO_USER_FUNCTIONS = 1n;
 const CKU_USER = 1;
+const CKU_CONTEXT_SPECIFIC = 2;
 
 interface Token extends Omit<TokenSelector, 'slot'> {
   readonly slot: bigint;
@@ -42,7 +43,7 @@ export class TokenSession {
 
   /** Runs `work` in a session that has logged in with `pin`. If an existing session fails, starts a new one. */
   run<T>(selector: TokenSelector, login: Login, work: (session: bigint) => T): T {
-    // One request sends its PIN at most once.
+    // One request sends a wrong PIN at most once.
     const canRetry = this.#isInitialized && !login.mayLogIn;
     try {
       if (!this.#isInitialized)
@@ -56,6 +57,24 @@ export class TokenSession {
       this.#finalize();
       if (!canRetry) throw error;
       return this.run(selector, login, work);
+    }
+  }
+
+  /**
+   * Calls `start`, which initializes an operation, and logs in for that operation. The PIN may have changed since the session's
+   * login, so this login also needs the node's permission.
+   */
+  startWithLogin(selector: TokenSelector, login: Login, session: bigint, start: () => void): void {
+    const { pin } = login;
+    if (pin.length === 0) throw new Pkcs11Error('misconfigured', 'the key needs the PIN for each use; set pin');
+    this.#prepareLogin(selector, login);
+    start();
+    try {
+      this.#cryptoki.call('C_Login', session, CKU_CONTEXT_SPECIFIC, pin, pin.length);
+    } catch (error) {
+      // The operation is still active, and PKCS #11 version 2.40 cannot cancel it.
+      this.#finalize();
+      throw error;
     }
   }
 
@@ -73,15 +92,7 @@ export class TokenSession {
     const { call, pack } = this.#cryptoki;
     const open = this.#open;
     if (open?.pin.equals(pin) === true && (this.#isLoggedIn(open.handle) || pin.length === 0)) return open.handle;
-    const { slot, flags, ...names } = this.#findToken(selector);
-    if ((flags & CKF_USER_PIN_LOCKED) !== 0)
-      throw new Pkcs11Error('misconfigured', `the PIN of ${describeToken(selector)} is locked`);
-    if ((flags & CKF_USER_PIN_FINAL_TRY) !== 0)
-      throw new Pkcs11Error(
-        'misconfigured',
-        `one more wrong PIN would lock ${describeToken(selector)}; reset its count by logging in with the vendor's tool`,
-      );
-    if (pin.length > 0 && !mayLogIn) throw new LoginRequiredError(names);
+    const slot = this.#prepareLogin(selector, { pin, mayLogIn });
     // A login holds for all sessions of the process. End it, or else the token would not check this PIN.
     this.#open = undefined;
     call('C_CloseAllSessions', slot);
@@ -91,6 +102,20 @@ export class TokenSession {
     if (pin.length > 0) call('C_Login', handle, CKU_USER, pin, pin.length);
     this.#open = { handle, pin };
     return handle;
+  }
+
+  /** Returns the token's slot, or throws if the PIN must not be sent now. */
+  #prepareLogin(selector: TokenSelector, { pin, mayLogIn }: Login): bigint {
+    const { slot, flags, ...names } = this.#findToken(selector);
+    if ((flags & CKF_USER_PIN_LOCKED) !== 0)
+      throw new Pkcs11Error('misconfigured', `the PIN of ${describeToken(selector)} is locked`);
+    if ((flags & CKF_USER_PIN_FINAL_TRY) !== 0)
+      throw new Pkcs11Error(
+        'misconfigured',
+        `one more wrong PIN would lock ${describeToken(selector)}; reset its count by logging in with the vendor's tool`,
+      );
+    if (pin.length > 0 && !mayLogIn) throw new LoginRequiredError(names);
+    return slot;
   }
 
   /** A session that was logged out finds no private keys, which would look as if they had been deleted. */

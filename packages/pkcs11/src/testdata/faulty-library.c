@@ -36,6 +36,7 @@ static word forward(int index, const char *name, word a, word b, word c, word d,
   if (has_fault("crash")) raise(SIGKILL);
   while (has_fault("hang")) usleep(10000);
   if (has_fault("removed")) return 0x32;
+  if (index == LOGIN && has_fault("changed-pin")) return 0xa0;
   if (index == SIGN && take_fault("lose-session")) real->functions[CLOSE_SESSION](a, 0, 0, 0, 0);
   if (index == GET_SESSION_INFO && take_fault("log-out")) real->functions[LOGOUT](a, 0, 0, 0, 0);
   if (index == ENCRYPT_INIT && (has_fault("own-nonce") || has_fault("zero-nonce"))) {

@@ -1,21 +1,21 @@
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import type { Pkcs11Libraries, TokenLogin } from '@lockstep/pkcs11/libraries';
-import { cipherNames, type CipherName, Pkcs11Error } from '@lockstep/pkcs11/protocol';
+import { cipherNames, type CipherName, type KeySelector, Pkcs11Error } from '@lockstep/pkcs11/protocol';
 import type { KeyManagementService } from '../envelope-seal.ts';
 
 /** Settings of Vault's `seal "pkcs11"` block. */
 export interface Pkcs11Settings {
   readonly name: string;
   readonly login: TokenLogin;
-  readonly keyLabel: string;
+  readonly key: KeySelector;
   /** The ciphers that `mechanism` allows. */
   readonly ciphers: readonly CipherName[];
 }
 
-/** The ID of an encrypted key is `CIPHER:LABEL`, so that it still decrypts after the settings name another key. */
+/** The ID of an encrypted key is `CIPHER:LABEL` or `CIPHER#ID:LABEL`, so that it still decrypts after the settings name another key. */
 export function createPkcs11KeyService(settings: Pkcs11Settings, libraries: Pkcs11Libraries): KeyManagementService {
-  const { name, login, keyLabel, ciphers } = settings;
+  const { name, login, key, ciphers } = settings;
   const throwSealError = (error: unknown): never => {
     if (!(error instanceof Pkcs11Error)) throw error;
     throw new SealError(
@@ -27,15 +27,16 @@ export function createPkcs11KeyService(settings: Pkcs11Settings, libraries: Pkcs
     name,
     kind: 'pkcs11',
     encrypt: async (dataKey, signal) => {
-      const request = { key: { label: keyLabel, id: '' }, ciphers, plaintext: dataKey.reveal() };
+      const request = { key, ciphers, plaintext: dataKey.reveal() };
       const { cipher, ciphertext } = await libraries.call(login, 'encrypt', request, signal).catch(throwSealError);
-      return { keyId: `${cipher}:${keyLabel}`, ciphertext };
+      return { keyId: `${cipher}${key.id && `#${key.id}`}:${key.label}`, ciphertext };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
-      const cipher = cipherNames.find((known) => keyId.startsWith(`${known}:`));
+      const [, cipherName, id = '', label = ''] = /^([\w-]+)(?:#(\w+))?:(.*)$/s.exec(keyId) ?? [];
+      const cipher = cipherNames.find((known) => known === cipherName);
       if (cipher === undefined)
         throw new SealError('invalid-response', `the root key of seal "${name}" was not encrypted by a PKCS#11 token`);
-      const request = { key: { label: keyId.slice(cipher.length + 1), id: '' }, cipher, ciphertext };
+      const request = { key: { label, id }, cipher, ciphertext };
       const plaintext = await libraries.call(login, 'decrypt', request, signal).catch(throwSealError);
       const dataKey = new Secret(Buffer.from(plaintext));
       plaintext.fill(0);

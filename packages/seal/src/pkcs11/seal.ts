@@ -1,5 +1,5 @@
 import { Secret } from '@lockstep/contract/secret';
-import { cipherNames, type CipherName, isSlotNumber } from '@lockstep/pkcs11/protocol';
+import { cipherNames, type CipherName, isKeyId, isSlotNumber, type KeySelector } from '@lockstep/pkcs11/protocol';
 import { createEnvelopeSeal } from '../envelope-seal.ts';
 import { type AutoSealDefinition, defineSeal, type SealConfigEntry } from '../seal-kind.ts';
 import { createPkcs11KeyService, type Pkcs11Settings } from './pkcs11.ts';
@@ -10,38 +10,54 @@ export const pkcs11Seal: AutoSealDefinition = defineSeal<Pkcs11Settings>({
     lib: 'Path of the PKCS#11 library.',
     token_label: 'Label of the token.',
     slot: "Number of the token's slot, as a string.",
+    serial: 'Serial number of the token.',
     pin: "PIN of the token's user.",
     key_label: 'Label of the AES or RSA key.',
+    key_id: 'ID of that key in hexadecimal, as a string such as `"0x03"`. It adds to `key_label`, or replaces it.',
     mechanism: '`CKM_AES_GCM` or `CKM_RSA_PKCS_OAEP`, or its number. Default: the one that fits the key.',
     rsa_oaep_hash: '`sha1`, `sha224`, `sha256`, `sha384` or `sha512`. Default: `sha256`.',
   },
   read: (entry) => {
-    const label = entry.setting('token_label', 'VAULT_HSM_TOKEN_LABEL') ?? '';
-    const slot = entry.setting('slot', 'VAULT_HSM_SLOT') ?? '';
-    const library = entry.required('lib', 'VAULT_HSM_LIB');
+    const label = readSetting(entry, 'token_label') ?? '';
+    const slot = readSetting(entry, 'slot') ?? '';
+    const serial = readSetting(entry, 'serial') ?? '';
+    const library = requireSetting(entry, 'lib');
     if (!library.startsWith('/')) entry.refuse('lib', 'must be an absolute path');
-    if (label === '' && slot === '') entry.refuse('token_label', 'or slot must be set');
+    if (label + slot + serial === '') entry.refuse('token_label', 'or slot or serial must be set');
     if (slot !== '' && !isSlotNumber(slot)) entry.refuse('slot', 'must be a decimal number, or start with 0x');
     return {
       name: entry.name,
       login: {
         library,
-        token: { label, slot, serial: '' },
-        pin: Secret.fromText(entry.required('pin', 'VAULT_HSM_PIN')),
+        token: { label, slot, serial },
+        pin: Secret.fromText(requireSetting(entry, 'pin')),
       },
-      keyLabel: entry.required('key_label', 'VAULT_HSM_KEY_LABEL'),
+      key: readKey(entry),
       ciphers: readCiphers(entry),
     };
   },
   open: (settings, { random, pkcs11 }) => createEnvelopeSeal(createPkcs11KeyService(settings, pkcs11), random),
 });
 
+const readSetting = (entry: SealConfigEntry, key: string): string | undefined =>
+  entry.setting(key, `BAO_HSM_${key.toUpperCase()}`, `VAULT_HSM_${key.toUpperCase()}`);
+
+const requireSetting = (entry: SealConfigEntry, key: string): string =>
+  readSetting(entry, key) ?? entry.required(key, `VAULT_HSM_${key.toUpperCase()}`);
+
+function readKey(entry: SealConfigEntry): KeySelector {
+  const id = readSetting(entry, 'key_id');
+  if (id === undefined) return { label: requireSetting(entry, 'key_label'), id: '' };
+  if (!isKeyId(id)) entry.refuse('key_id', 'must be an even number of hexadecimal digits, such as "0x03"');
+  return { label: readSetting(entry, 'key_label') ?? '', id: id.replace(/^0x/i, '') };
+}
+
 function readCiphers(entry: SealConfigEntry): readonly CipherName[] {
-  const hash = entry.setting('rsa_oaep_hash', 'VAULT_HSM_RSA_OAEP_HASH') ?? 'sha256';
+  const hash = readSetting(entry, 'rsa_oaep_hash') ?? 'sha256';
   const oaep =
     cipherNames.find((name) => name === `rsa-oaep-${hash}`) ??
     entry.refuse('rsa_oaep_hash', 'must be sha1, sha224, sha256, sha384 or sha512');
-  const mechanism = entry.setting('mechanism', 'VAULT_HSM_MECHANISM');
+  const mechanism = readSetting(entry, 'mechanism');
   if (mechanism === undefined) return ['aes-gcm', oaep];
   const name = mechanism.toUpperCase().replaceAll('-', '_').replace(/^CKM_/, '');
   if (name === 'AES_GCM' || Number(mechanism) === 0x1087) return ['aes-gcm'];

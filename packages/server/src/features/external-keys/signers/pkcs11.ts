@@ -2,7 +2,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { secretField } from '@lockstep/contract/secret-fields';
-import { isSlotNumber, type KeySelector, Pkcs11Error, type TokenOperations } from '@lockstep/pkcs11/protocol';
+import { isKeyId, isSlotNumber, type KeySelector, Pkcs11Error, type TokenOperations } from '@lockstep/pkcs11/protocol';
 import { encode, integerFromBytes, sequence } from '@lockstep/x509/der';
 import { type Connection, digestMessage, type Settings, type SignerPlugin } from './signer-plugin.ts';
 
@@ -37,8 +37,7 @@ export const pkcs11: SignerPlugin = {
   },
   validateKey: ({ label, id }) => {
     if ((label ?? id) === undefined) throw fieldError('label', 'or id is required');
-    if (id !== undefined && !/^(?:0x)?(?:[0-9a-f]{2})+$/i.test(id))
-      throw fieldError('id', 'must be an even number of hexadecimal digits');
+    if (id !== undefined && !isKeyId(id)) throw fieldError('id', 'must be an even number of hexadecimal digits');
   },
   logIn: (connection) => callToken(connection, 'logIn', undefined),
   readPublicKey: async (connection, key) => ({ jwk: await callToken(connection, 'readPublicKey', toSelector(key)) }),
