@@ -94,6 +94,7 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/leases/revoke-force/{prefix}'],
   ['write', 'sys/leases/revoke-prefix/{prefix}'],
   ['read', 'sys/login-failures'],
+  ['write', 'sys/plugins/catalog/{name}'],
   ['list', 'sys/plugins/catalog/{type}'],
   ['read', 'sys/plugins/catalog/{type}/{name}'],
   ['write', 'sys/plugins/catalog/{type}/{name}'],

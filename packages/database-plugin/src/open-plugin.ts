@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from './database.ts';
 import { openScriptPlugin } from './process/script-kind.ts';
 import type { PluginOutputDestination } from './process/plugin-process.ts';
-import { openVaultPlugin } from './vault/program-kind.ts';
+import { openVaultPlugin, speaksDatabaseProtocol } from './vault/program-kind.ts';
 
 /** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
 export interface PluginDatabaseKind extends DatabaseKind {
@@ -34,5 +34,12 @@ export function openPlugin(file: PluginFile, output: PluginOutputDestination = '
       'failed-precondition',
       `the plugin "${file.name}" is in the catalog, but this node has no plugin_directory in its configuration`,
     );
-  return /\.[cm]?[jt]s$/.test(file.path) ? openScriptPlugin(file, output) : openVaultPlugin(file);
+  return isScript(file) ? openScriptPlugin(file, output) : openVaultPlugin(file);
 }
+
+/** Reports whether a file is a script plugin, or an executable that starts as a database plugin. */
+export async function isDatabasePlugin(file: PluginFile): Promise<boolean> {
+  return isScript(file) || (await speaksDatabaseProtocol(file));
+}
+
+const isScript = ({ path }: PluginFile): boolean => /\.[cm]?[jt]s$/.test(path);

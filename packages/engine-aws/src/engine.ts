@@ -28,9 +28,15 @@ import { leasedUserPrefix, orphanScanKey, rolePrefix, rootConfigKey, staticRoleP
 import { listNames, nameField } from './names.ts';
 import { scanForOrphans } from './orphans.ts';
 import { findRole, getRootConfig, findStaticRotationMs, findStaticRole } from './records.ts';
-import { readRole, roleFields, writeRole } from './roles.ts';
+import { pathSelectedType, readRole, roleFields, writeRole } from './roles.ts';
 import { rotateKey } from './rotate-key.ts';
-import { credentialFields, issueSession, revokeSession, findSessionSecondsMax } from './sessions.ts';
+import {
+  credentialFields,
+  issueFederationToken,
+  issueSession,
+  revokeSession,
+  findSessionSecondsMax,
+} from './sessions.ts';
 import {
   deleteStaticRole,
   readStaticCredential,
@@ -41,6 +47,8 @@ import {
   writeStaticRole,
 } from './static-roles.ts';
 
+type CredentialRequest = FieldValues<typeof credentialFields>;
+
 const route = createRouteFactory<AwssecretsFact>();
 const named = { name: nameField };
 const issue = {
@@ -48,8 +56,12 @@ const issue = {
   fields: credentialFields,
   uses: { name: { kind: 'engine-role', folder: 'roles/' } },
   exposes: { kind: 'aws-session', field: 'name', prefix: rolePrefix, findTtlSeconds: findSessionSecondsMax },
-  handle: issueCredential,
+  handle: (call: Call, fields: CredentialRequest) => issueCredential(call, fields, 'creds'),
 } as const;
+const issueAtSts = {
+  ...issue,
+  handle: (call: Call, fields: CredentialRequest) => issueCredential(call, fields, 'sts'),
+};
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<AwssecretsFact>[] = [
@@ -64,8 +76,8 @@ const routes: readonly Route<AwssecretsFact>[] = [
   route.reviewed({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its leases remain', fields: named, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
   route({ operation: 'read', path: 'creds/:name', ...issue }),
   route({ operation: 'write', path: 'creds/:name', ...issue }),
-  route({ operation: 'read', path: 'sts/:name', aliasOf: 'creds/:name', ...issue }),
-  route({ operation: 'write', path: 'sts/:name', aliasOf: 'creds/:name', ...issue }),
+  route({ operation: 'read', path: 'sts/:name', aliasOf: 'creds/:name', ...issueAtSts }),
+  route({ operation: 'write', path: 'sts/:name', aliasOf: 'creds/:name', ...issueAtSts }),
   route.harmless({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: listNames(staticRolePrefix) }),
   route.reviewed({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role', fields: staticRoleFields, form: { noun: 'static role', update: 'merge', common: ['username', 'rotation_period'], actions: [{ title: 'Read the key', method: 'GET', path: 'static-creds/{name}' }, { title: 'Rotate the key', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
   route.harmless({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
@@ -101,7 +113,6 @@ export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
       'call config/rotate-root instead',
     ),
     ignoreVaultFields('config/root', 'identity_token_ttl disable_automated_rotation'),
-    rejectVaultFields('roles/*', 'arn policy', 'set credential_type, with role_arns, policy_arns or policy_document'),
     rejectVaultFields('roles/*', 'mfa_serial_number', 'the credential type session_token is not implemented'),
     rejectVaultFields('creds/*|sts/*', 'mfa_code', 'the credential type session_token is not implemented'),
     rejectVaultFields(
@@ -131,10 +142,17 @@ export const awsSecrets: Engine = defineEngine<AwssecretsFact>({
   ],
 });
 
-function issueCredential(call: Call, fields: FieldValues<typeof credentialFields>): Decision<AwssecretsFact> {
+function issueCredential(call: Call, fields: CredentialRequest, folder: 'creds' | 'sts'): Decision<AwssecretsFact> {
   const role = findRole(call.state, fields.name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${fields.name}" not found`);
-  return role.credentialType === 'iam_user' ? issueUser(call, role) : issueSession(call, role, fields);
+  const isUser = role.credentialType === pathSelectedType ? folder === 'creds' : role.credentialType === 'iam_user';
+  const ownFolder = isUser ? 'creds' : 'sts';
+  if (role.isLegacy && folder !== ownFolder)
+    throw new LockstepError('invalid-input', `role "${role.name}" was written with arn; use ${ownFolder}/${role.name}`);
+  if (isUser) return issueUser(call, role);
+  return role.credentialType === 'assumed_role'
+    ? issueSession(call, role, fields)
+    : issueFederationToken(call, role, fields.ttl);
 }
 
 async function revokeCredential(

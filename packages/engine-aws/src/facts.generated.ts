@@ -99,7 +99,7 @@ export const tagCodec: wire.MessageCodec<Tag> = wire.message({
 
 export interface Role {
   readonly name: string;
-  /** `iam_user` or `assumed_role`. */
+  /** `iam_user`, `assumed_role`, `federation_token`, or `iam_user,federation_token`, where the path selects one. */
   readonly credentialType: string;
   readonly policyArns: readonly string[];
   readonly policyDocument: string;
@@ -113,6 +113,8 @@ export interface Role {
   readonly sessionTags: readonly Tag[];
   readonly externalId: string;
   readonly setsSourceIdentity: boolean;
+  /** True if the role was written with `arn` or `policy`. Then `creds/` issues only IAM users, and `sts/` only sessions. */
+  readonly isLegacy: boolean;
 }
 export const roleCodec: wire.MessageCodec<Role> = wire.message({
   name: wire.text(1),
@@ -129,6 +131,7 @@ export const roleCodec: wire.MessageCodec<Role> = wire.message({
   sessionTags: wire.repeatedEmbed(12, tagCodec),
   externalId: wire.text(13),
   setsSourceIdentity: wire.bool(14),
+  isLegacy: wire.bool(15),
 });
 
 export interface RoleDeleted {

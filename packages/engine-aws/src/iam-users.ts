@@ -19,7 +19,7 @@ import { generateName } from './usernames.ts';
 
 export function issueUser(call: Call, role: Role): Decision<AwssecretsFact> {
   const template = getRootConfig(call.state).usernameTemplate;
-  const username = generateName(call, { template, role: role.name, isUser: true });
+  const username = generateName(call, { template, role: role.name, kind: 'user' });
   if (call.state.get(leasedUserPrefix + username) !== undefined)
     throw new LockstepError('failed-precondition', `username_template produced "${username}", which is in use`);
   return {

@@ -14,6 +14,8 @@ export const usernameTemplateLengthMax = 1_024;
 export const usernameLengthMax = 64;
 /** Lifetimes of a session that STS accepts, and its default. */
 export const sessionSeconds = { min: 900, default: 3_600, max: 43_200 } as const;
+/** Longest lifetime and name of a federation token, as in STS. */
+export const federationToken = { secondsMax: 129_600, nameLengthMax: 32 } as const;
 /** Shortest period of a static role, as in Vault. */
 export const rotationPeriodSecondsMin = 60;
 /** The number of access keys that IAM allows for one user. */

@@ -1,3 +1,4 @@
+import { aliasField } from '@lockstep/contract/canonical';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
@@ -18,15 +19,20 @@ import { arnLengthMax, attachmentsMax, policyDocumentLengthMax } from './limits.
 import { nameField } from './names.ts';
 import { findRole } from './records.ts';
 
+/** The type of a role that was written with `policy`. */
+export const pathSelectedType = 'iam_user,federation_token';
+
 const credentialType = textField({
   description: 'Kind of credential; required for a new role',
-  oneOf: ['iam_user', 'assumed_role'],
+  oneOf: ['iam_user', 'assumed_role', 'federation_token'],
   refusesEmpty: true,
 });
 const credentialTypeField: FieldSpec<string | undefined> = {
   ...credentialType,
   parse: (field, raw) => {
-    if (raw === 'federation_token' || raw === 'session_token')
+    // An import and a cluster file write what they have read.
+    if (raw === pathSelectedType) return raw;
+    if (raw === 'session_token')
       throw fieldError(field, `${raw} is not implemented; use assumed_role, which also returns temporary credentials`);
     return credentialType.parse(field, raw);
   },
@@ -54,6 +60,19 @@ export const roleFields = {
   }),
   session_tags: mapField({ description: 'Tags of the session' }),
   external_id: textField({ description: "External ID that the IAM role's trust policy requires" }),
+  policy: aliasField(
+    'policy_document',
+    textField({
+      description: 'Legacy: inline policy of IAM users at creds/ and federation tokens at sts/',
+      max: policyDocumentLengthMax,
+      display: 'hidden',
+    }),
+  ),
+  arn: textField({
+    description: 'Legacy: a managed policy of IAM users, or an IAM role to assume',
+    max: arnLengthMax,
+    display: 'hidden',
+  }),
   set_source_identity: refuseNull(
     booleanField({
       description: "Name the session and its source identity after the caller's entity; needs sts:SetSourceIdentity",
@@ -63,8 +82,9 @@ export const roleFields = {
 
 /** Creates a role, or updates the supplied fields. */
 export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<AwssecretsFact> {
+  const legacy = parseLegacyRole(fields);
   const before = findRole(call.state, fields.name) ?? roleCodec.initial;
-  const role: Role = {
+  const role: Role = legacy ?? {
     name: fields.name,
     credentialType: fields.credential_type ?? before.credentialType,
     policyArns: fields.policy_arns ?? before.policyArns,
@@ -80,29 +100,56 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     sessionTags: parseTags('session_tags', fields.session_tags) ?? before.sessionTags,
     externalId: fields.external_id ?? before.externalId,
     setsSourceIdentity: fields.set_source_identity ?? before.setsSourceIdentity,
+    isLegacy: false,
   };
   validateRole(role);
   // A snapshot that has the role must also have the secret, so that it recognizes the users that are created later.
-  const needsSecret = role.credentialType === 'iam_user' && call.state.get(usernameHmacSecretStorageKey) === undefined;
+  const needsSecret =
+    role.credentialType.includes('iam_user') && call.state.get(usernameHmacSecretStorageKey) === undefined;
   const secrets = needsSecret ? [{ type: 'tagSecretGenerated', secret: new Secret(call.random(32)) } as const] : [];
-  return { facts: [{ type: 'roleWritten', ...role }, ...secrets], reply: {} };
+  const warnings = [
+    'arn and policy are legacy fields; set credential_type, with role_arns, policy_arns or policy_document',
+  ];
+  return { facts: [{ type: 'roleWritten', ...role }, ...secrets], reply: legacy ? { warnings } : {} };
+}
+
+/** Returns the role for the fields of Vault before version 0.11, if the request has one. It replaces the stored role. */
+function parseLegacyRole({ name, policy, arn, ...others }: FieldValues<typeof roleFields>): Role | undefined {
+  const text = policy || arn;
+  if (!text) return undefined;
+  const field = policy ? 'policy' : 'arn';
+  const other = Object.entries({ ...others, arn: policy && arn }).find(([, value]) =>
+    typeof value === 'object' ? Object.keys(value).length > 0 : value,
+  );
+  if (other !== undefined)
+    throw fieldError(field, `cannot be combined with ${other[0]}; use policy_document, policy_arns or role_arns`);
+  const role = { ...roleCodec.initial, name, isLegacy: true };
+  if (policy) return { ...role, credentialType: pathSelectedType, policyDocument: compactPolicy(policy, field) };
+  const kind = /^arn:[^:]+:iam:[^:]*:[^:]*:(role|policy)\/./.exec(text)?.[1];
+  if (kind === 'role') return { ...role, credentialType: 'assumed_role', roleArns: [text] };
+  if (kind === 'policy') return { ...role, credentialType: 'iam_user', policyArns: [text] };
+  throw fieldError(field, 'must be the ARN of an IAM role or a managed policy');
 }
 
 function validateRole(role: Role): void {
-  if (role.credentialType === '') throw fieldError('credential_type', 'is required: iam_user or assumed_role');
-  const isUser = role.credentialType === 'iam_user';
-  const foreign = isUser
-    ? {
-        role_arns: role.roleArns.length,
-        default_sts_ttl: role.defaultStsTtlSeconds,
-        max_sts_ttl: role.maxStsTtlSeconds,
-        session_tags: role.sessionTags.length,
-        external_id: role.externalId,
-        set_source_identity: role.setsSourceIdentity,
-      }
-    : { user_path: role.userPath, permissions_boundary_arn: role.permissionsBoundaryArn };
-  for (const [field, value] of Object.entries(foreign))
-    if (value) throw fieldError(field, `needs the credential_type ${isUser ? 'assumed_role' : 'iam_user'}`);
+  if (role.credentialType === '')
+    throw fieldError('credential_type', 'is required: iam_user, assumed_role or federation_token');
+  const requireType = (types: readonly string[], fields: object): void => {
+    const given = Object.entries(fields).find(([, value]) => value);
+    if (given !== undefined && !types.some((type) => role.credentialType.includes(type)))
+      throw fieldError(given[0], `needs the credential_type ${types.join(' or ')}`);
+  };
+  requireType(['iam_user'], { user_path: role.userPath, permissions_boundary_arn: role.permissionsBoundaryArn });
+  requireType(['assumed_role'], {
+    role_arns: role.roleArns.length,
+    session_tags: role.sessionTags.length,
+    external_id: role.externalId,
+    set_source_identity: role.setsSourceIdentity,
+  });
+  requireType(['assumed_role', 'federation_token'], {
+    default_sts_ttl: role.defaultStsTtlSeconds,
+    max_sts_ttl: role.maxStsTtlSeconds,
+  });
   if (role.maxStsTtlSeconds > 0 && role.defaultStsTtlSeconds > role.maxStsTtlSeconds)
     throw fieldError('default_sts_ttl', 'must be at most max_sts_ttl');
   if (!/^(?:\/(?:[!-~]{0,510}\/)?)?$/.test(role.userPath))
@@ -112,11 +159,11 @@ function validateRole(role: Role): void {
 }
 
 /** Removes the white space between JSON's tokens. Numbers and the order of keys stay as they are. */
-function compactPolicy(text: string): string {
+function compactPolicy(text: string, field = 'policy_document'): string {
   try {
     if (text !== '') JSON.parse(text);
   } catch (cause) {
-    throw fieldError('policy_document', 'must be valid JSON', { cause });
+    throw fieldError(field, 'must be valid JSON', { cause });
   }
   return text.replaceAll(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
 }

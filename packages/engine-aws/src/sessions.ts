@@ -1,5 +1,5 @@
-// Sessions of assumed roles. STS cannot end a session, so its lease only records who holds it.
-import type { IamClient } from '@lockstep/aws-api/sdk';
+// Sessions of assumed roles, and federation tokens. STS cannot end a session, so its lease only records who holds it.
+import type { IamClient, StsClient } from '@lockstep/aws-api/sdk';
 import type { Call, Decision, EffectDecision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldValues, textField } from '@lockstep/contract/fields';
@@ -8,7 +8,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { withAwsErrors } from './aws-errors.ts';
 import { openIam, openSts, parseAccessKey } from './clients.ts';
 import { type AwssecretsFact, type LeasedCredential, leasedCredentialCodec, type Role } from './facts.generated.ts';
-import { arnLengthMax, policyDocumentLengthMax, sessionSeconds, usernameLengthMax } from './limits.ts';
+import { arnLengthMax, federationToken, policyDocumentLengthMax, sessionSeconds, usernameLengthMax } from './limits.ts';
 import { nameField } from './names.ts';
 import { findRole, getRootConfig } from './records.ts';
 import { generateName, normalizeName } from './usernames.ts';
@@ -22,10 +22,19 @@ export const credentialFields = {
 };
 
 interface SessionRequest {
-  readonly RoleArn: string;
-  readonly RoleSessionName: string;
-  readonly DurationSeconds: number;
-  readonly SourceIdentity: string | undefined;
+  readonly name: string;
+  readonly seconds: number;
+  /** Completes "cannot …" in error messages. */
+  readonly action: string;
+  readonly send: (
+    sts: StsClient,
+    policies: { readonly Policy: string | undefined; readonly PolicyArns: { arn: string }[] | undefined },
+  ) => Promise<{
+    readonly Credentials?:
+      | { readonly [name in 'AccessKeyId' | 'SecretAccessKey' | 'SessionToken']: string | undefined }
+      | undefined;
+    readonly AssumedRoleUser?: { readonly Arn: string | undefined } | undefined;
+  }>;
 }
 
 export function issueSession(
@@ -33,7 +42,62 @@ export function issueSession(
   role: Role,
   fields: FieldValues<typeof credentialFields>,
 ): Decision<AwssecretsFact> {
-  const wantedSeconds = fields.ttl ?? (role.defaultStsTtlSeconds || sessionSeconds.default);
+  const seconds = selectSeconds(call, role, fields.ttl);
+  const sourceIdentity = role.setsSourceIdentity ? getSourceIdentity(call, role, fields.role_session_name) : undefined;
+  const template = getRootConfig(call.state).usernameTemplate;
+  const sessionName =
+    sourceIdentity ??
+    (normalizeName(fields.role_session_name ?? '') ||
+      generateName(call, { template, role: role.name, kind: 'session' }));
+  const request = {
+    RoleArn: selectRoleArn(role, fields.role_arn ?? ''),
+    RoleSessionName: sessionName,
+    DurationSeconds: seconds,
+    SourceIdentity: sourceIdentity,
+  };
+  return leaseSession(role, {
+    name: sessionName,
+    seconds,
+    action: `assume the role ${request.RoleArn}`,
+    send: (sts, policies) =>
+      sts.assumeRole({
+        ...request,
+        ...policies,
+        ExternalId: role.externalId || undefined,
+        Tags:
+          role.sessionTags.length === 0
+            ? undefined
+            : role.sessionTags.map(({ key, value }) => ({ Key: key, Value: value })),
+      }),
+  });
+}
+
+/** Issues a session of the mount's own IAM user, which the role's policies limit. */
+export function issueFederationToken(call: Call, role: Role, ttlSeconds: number | undefined): Decision<AwssecretsFact> {
+  if (role.policyArns.length + role.iamGroups.length === 0 && role.policyDocument === '')
+    throw new LockstepError(
+      'failed-precondition',
+      `the role "${role.name}" needs policy_document, policy_arns or iam_groups for a federation token`,
+    );
+  const seconds = selectSeconds(call, role, ttlSeconds);
+  const name = generateName(call, {
+    template: getRootConfig(call.state).usernameTemplate,
+    role: role.name,
+    kind: 'federation',
+  });
+  return leaseSession(role, {
+    name,
+    seconds,
+    action: 'get a federation token',
+    send: (sts, policies) => sts.getFederationToken({ Name: name, DurationSeconds: seconds, ...policies }),
+  });
+}
+
+const getStsSecondsMax = (role: Role | undefined): number =>
+  role?.credentialType === 'assumed_role' ? sessionSeconds.max : federationToken.secondsMax;
+
+function selectSeconds(call: Call, role: Role, ttlSeconds: number | undefined): number {
+  const wantedSeconds = ttlSeconds ?? (role.defaultStsTtlSeconds || sessionSeconds.default);
   const grantedSeconds = capTtlByAccessGrants(call, Infinity);
   if (grantedSeconds < sessionSeconds.min)
     throw fieldError(
@@ -41,22 +105,16 @@ export function issueSession(
       `must be at least 15m for STS, but the access grant expires in ${grantedSeconds}s; end it and request another`,
     );
   const seconds = Math.min(wantedSeconds, role.maxStsTtlSeconds || call.mount.maxLeaseTtlSeconds, grantedSeconds);
-  if (seconds < sessionSeconds.min || seconds > sessionSeconds.max)
+  if (seconds < sessionSeconds.min || seconds > getStsSecondsMax(role))
     throw fieldError(
       'ttl',
-      `would be ${seconds}s, but STS allows 15m to 12h; check the role's and the mount's TTLs too`,
+      `would be ${seconds}s, but STS allows 15m to ${getStsSecondsMax(role) / 3_600}h; check the role's and the mount's TTLs too`,
     );
-  const sourceIdentity = role.setsSourceIdentity ? getSourceIdentity(call, role, fields.role_session_name) : undefined;
-  const template = getRootConfig(call.state).usernameTemplate;
-  const sessionName =
-    sourceIdentity ??
-    (normalizeName(fields.role_session_name ?? '') || generateName(call, { template, role: role.name, isUser: false }));
-  const request = {
-    RoleArn: selectRoleArn(role, fields.role_arn ?? ''),
-    RoleSessionName: sessionName,
-    DurationSeconds: seconds,
-    SourceIdentity: sourceIdentity,
-  };
+  return seconds;
+}
+
+function leaseSession(role: Role, request: SessionRequest): Decision<AwssecretsFact> {
+  const { name: sessionName, seconds } = request;
   const payload = leasedCredentialCodec.encode({ username: '', sessionName, sessionSeconds: seconds });
   return {
     lease: { ttlSeconds: seconds, maxTtlSeconds: seconds, isRenewable: false, payload },
@@ -87,7 +145,7 @@ function getSourceIdentity({ caller }: Call, role: Role, sessionName: string | u
 async function startSession(call: Call, role: Role, request: SessionRequest): Promise<EffectDecision<AwssecretsFact>> {
   const ignoresConflicts = 'the step records no facts';
   try {
-    const data = await withAwsErrors(`assume the role ${request.RoleArn}`, () => assumeRole(call, role, request));
+    const data = await withAwsErrors(request.action, () => requestSession(call, role, request));
     return { ignoresConflicts, reply: { data } };
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
@@ -96,20 +154,14 @@ async function startSession(call: Call, role: Role, request: SessionRequest): Pr
   }
 }
 
-async function assumeRole(call: Call, role: Role, request: SessionRequest): Promise<JsonObject> {
+async function requestSession(call: Call, role: Role, request: SessionRequest): Promise<JsonObject> {
   const config = getRootConfig(call.state);
   const { policyArns, policyDocument } =
     role.iamGroups.length === 0 ? role : await addGroupPolicies(await openIam(call, config), role);
   const sts = await openSts(call, config);
-  const { Credentials: credentials, AssumedRoleUser: user } = await sts.assumeRole({
-    ...request,
+  const { Credentials: credentials, AssumedRoleUser: user } = await request.send(sts, {
     Policy: policyDocument || undefined,
     PolicyArns: policyArns.length === 0 ? undefined : policyArns.map((arn) => ({ arn })),
-    ExternalId: role.externalId || undefined,
-    Tags:
-      role.sessionTags.length === 0
-        ? undefined
-        : role.sessionTags.map(({ key, value }) => ({ Key: key, Value: value })),
   });
   const { id, secret } = parseAccessKey(credentials);
   const token = credentials?.SessionToken;
@@ -119,8 +171,8 @@ async function assumeRole(call: Call, role: Role, request: SessionRequest): Prom
     secret_key: secret.revealText(),
     session_token: token,
     security_token: token,
-    arn: user?.Arn ?? '',
-    ttl: request.DurationSeconds,
+    ...(user && { arn: user.Arn ?? '' }),
+    ttl: request.seconds,
   };
 }
 
@@ -158,13 +210,13 @@ async function addGroupPolicies(iam: IamClient, role: Role): Promise<Pick<Role, 
 export function revokeSession(call: Call, session: LeasedCredential, issuedMs: number): Decision<AwssecretsFact> {
   if (issuedMs + session.sessionSeconds * 1_000 <= call.now) return { reply: {} };
   const until = new Date(issuedMs + session.sessionSeconds * 1_000).toISOString();
-  const warning = `STS cannot revoke credentials, so the session "${session.sessionName}" stays valid until ${until}; to end it, revoke the IAM role's sessions in AWS`;
+  const warning = `STS cannot revoke credentials, so the session "${session.sessionName}" stays valid until ${until}; to end it, revoke the IAM role's sessions in AWS, or deny a federated user in the policy of the mount's user`;
   return { reply: { warnings: [warning] } };
 }
 
-/** Returns the longest lifetime of a role's sessions in seconds, or undefined if it issues IAM users. */
+/** Returns the longest lifetime of a role's sessions in seconds, or undefined if it issues only IAM users. */
 export function findSessionSecondsMax(state: ReadableState, name: string): number | undefined {
   const role = findRole(state, name);
   if (role?.credentialType === 'iam_user') return undefined;
-  return Math.min(role?.maxStsTtlSeconds || sessionSeconds.max, sessionSeconds.max);
+  return Math.min(role?.maxStsTtlSeconds || Infinity, getStsSecondsMax(role));
 }

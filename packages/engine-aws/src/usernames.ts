@@ -7,7 +7,7 @@ import {
   listUsernameKeys,
   usernameHmacTagLength,
 } from '@lockstep/username-template/tagged-usernames';
-import { usernameLengthMax } from './limits.ts';
+import { federationToken, usernameLengthMax } from './limits.ts';
 
 /** Vault's default. Clients compare it with the value that they read. */
 export const defaultUsernameTemplate =
@@ -29,12 +29,18 @@ export const normalizeName = (text: string): string => text.replaceAll(/[^\w+=,.
  */
 export function generateName(
   call: Call,
-  { template, role, isUser }: { readonly template: string; readonly role: string; readonly isUser: boolean },
+  {
+    template,
+    role,
+    kind,
+  }: { readonly template: string; readonly role: string; readonly kind: 'user' | 'session' | 'federation' },
 ): string {
+  const isUser = kind === 'user';
+  const lengthMax = kind === 'federation' ? federationToken.nameLengthMax : usernameLengthMax;
   const key = isUser ? listUsernameKeys(call).at(-1) : undefined;
   const name = renderTemplate(template || (isUser ? taggedDefaultTemplate : defaultUsernameTemplate), {
     fields: {
-      Type: 'IAM',
+      Type: kind === 'federation' ? 'STS' : 'IAM',
       DisplayName: normalizeName(call.caller?.displayName ?? ''),
       PolicyName: normalizeName(role),
     },
@@ -42,10 +48,10 @@ export function generateName(
       key === undefined ? generateAlphanumeric(call.random, length) : generateHmacTaggedName(key, call.random, length),
     nowMs: call.now,
   });
-  if (name === '' || name.length > usernameLengthMax || name !== normalizeName(name))
+  if (name === '' || name.length > lengthMax || name !== normalizeName(name))
     throw new LockstepError(
       'failed-precondition',
-      `username_template produced "${name}"; IAM allows 1 to ${usernameLengthMax} letters, digits and _+=,.@-`,
+      `username_template produced "${name}"; IAM allows 1 to ${lengthMax} letters, digits and _+=,.@-`,
     );
   // The revocation of a lease deletes the user of that name, even if the request did not get as far as creating it.
   // A name must therefore differ from that of the adjacent second in the same minute.

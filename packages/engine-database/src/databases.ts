@@ -9,6 +9,8 @@ import { legacyMysql, mysql } from './mysql/mysql.ts';
 import { postgresql } from './postgresql/postgresql.ts';
 import { redis } from './redis/redis.ts';
 
+export { isDatabasePlugin } from '@lockstep/database-plugin/open-plugin';
+
 /** Built-in database types. To add one, create a folder for it and list it here. */
 const databaseKinds: readonly DatabaseKind[] = [postgresql, mysql, legacyMysql, redis];
 

@@ -85,6 +85,7 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
       return applyClusterFact(state, fact);
     case 'pluginRegistered':
     case 'pluginDeregistered':
+    case 'pluginPinned':
     case 'pluginReloaded':
       state.put(pluginsKey, storedPluginsCodec.encode({ plugins: applyPluginFact(readPlugins(state), fact) }));
       return undefined;

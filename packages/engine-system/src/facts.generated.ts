@@ -523,6 +523,20 @@ export const externalKeyConfigDeletedCodec: wire.MessageCodec<ExternalKeyConfigD
   name: wire.text(1),
 });
 
+/** Selects the version that a plugin's new and reloaded mounts get. */
+export interface PluginPinned {
+  readonly name: string;
+  /** Empty to remove the pin. */
+  readonly version: string;
+  /** See `RegisteredPlugin`. */
+  readonly engineClass: string;
+}
+export const pluginPinnedCodec: wire.MessageCodec<PluginPinned> = wire.message({
+  name: wire.text(1),
+  version: wire.text(2),
+  engineClass: wire.text(3),
+});
+
 export type SystemFact =
   | ({ readonly type: 'mountEnabled' } & MountRecord)
   | ({ readonly type: 'mountDisabled' } & MountDisabled)
@@ -554,7 +568,8 @@ export type SystemFact =
   | ({ readonly type: 'standbyWaived' } & StandbyWaived)
   | ({ readonly type: 'mountPluginChanged' } & MountPluginChanged)
   | ({ readonly type: 'externalKeyConfigStored' } & ExternalKeyConfig)
-  | ({ readonly type: 'externalKeyConfigDeleted' } & ExternalKeyConfigDeleted);
+  | ({ readonly type: 'externalKeyConfigDeleted' } & ExternalKeyConfigDeleted)
+  | ({ readonly type: 'pluginPinned' } & PluginPinned);
 export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
@@ -586,6 +601,7 @@ export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountPluginChanged: [28, mountPluginChangedCodec],
   externalKeyConfigStored: [29, externalKeyConfigCodec],
   externalKeyConfigDeleted: [30, externalKeyConfigDeletedCodec],
+  pluginPinned: [31, pluginPinnedCodec],
 });
 
 /** State record of all quotas. They share one record because every request reads them. */
@@ -601,10 +617,12 @@ export interface StoredPlugin {
   readonly registered: RegisteredPlugin | undefined;
   /** Number of times that a reload was requested. */
   readonly reloads: number;
+  readonly isPinned: boolean;
 }
 export const storedPluginCodec: wire.MessageCodec<StoredPlugin> = wire.message({
   registered: wire.embed(1, registeredPluginCodec),
   reloads: wire.uint(2),
+  isPinned: wire.bool(3),
 });
 
 export interface StoredPlugins {

@@ -12,10 +12,10 @@ export const pluginMountKind = 'plugin';
 /** What the routes of mounts need from the node that runs plugins. */
 export interface MountPlugins {
   /**
-   * Selects a version from the catalog. An empty `version` selects the unversioned entry, or else the highest version.
+   * Selects a version from the catalog. An empty `version` selects the pinned one, the unversioned entry, or else the highest version.
    *
    * @returns Undefined if the call's namespace may use no plugin of that name.
-   * @throws {LockstepError} `invalid-input` if the plugin lacks that version.
+   * @throws {LockstepError} `invalid-input` if the plugin lacks that version, or is pinned to another.
    */
   readonly selectVersion: (
     call: Call,

@@ -9,7 +9,7 @@ export interface CatalogedPlugin extends StoredPlugin {
 const parse = memoizeParser((bytes) =>
   storedPluginsCodec
     .decode(bytes)
-    .plugins.flatMap(({ registered, reloads }) => (registered === undefined ? [] : [{ registered, reloads }])),
+    .plugins.flatMap(({ registered, ...others }) => (registered === undefined ? [] : [{ registered, ...others }])),
 );
 
 /** Returns the plugin catalog, sorted by name and version. The same array is returned until it changes. */
@@ -19,19 +19,36 @@ export function readPlugins(state: Pick<ReadableState, 'get'>): readonly Catalog
 }
 const none: readonly CatalogedPlugin[] = [];
 
+/** Returns the pinned version of a secret or auth plugin, if it has one. */
+export function findPinnedVersion(
+  state: Pick<ReadableState, 'get'>,
+  engineClass: string,
+  name: string,
+): string | undefined {
+  return readPlugins(state).find(
+    ({ registered, isPinned }) => isPinned && registered.engineClass === engineClass && registered.name === name,
+  )?.registered.version;
+}
+
 type PluginFact = Extract<SystemFact, { readonly type: `plugin${string}` }>;
 
 export function applyPluginFact(before: readonly CatalogedPlugin[], fact: PluginFact): readonly CatalogedPlugin[] {
   switch (fact.type) {
     case 'pluginRegistered': {
-      const reloads = before.find(({ registered }) => isSamePlugin(registered, fact))?.reloads ?? 0;
+      const { reloads = 0, isPinned = false } = before.find(({ registered }) => isSamePlugin(registered, fact)) ?? {};
       const others = before.filter(({ registered }) => !isSamePlugin(registered, fact));
-      return [...others, { registered: fact, reloads }].toSorted((one, other) =>
+      return [...others, { registered: fact, reloads, isPinned }].toSorted((one, other) =>
         sortKey(one) < sortKey(other) ? -1 : 1,
       );
     }
     case 'pluginDeregistered':
       return before.filter(({ registered }) => !isSamePlugin(registered, fact));
+    case 'pluginPinned':
+      return before.map((one) => {
+        const { name, engineClass, version } = one.registered;
+        if (name !== fact.name || engineClass !== fact.engineClass) return one;
+        return { ...one, isPinned: version !== '' && version === fact.version };
+      });
     case 'pluginReloaded':
       return before.map((one) => (one.registered.name === fact.name ? { ...one, reloads: one.reloads + 1 } : one));
     default:

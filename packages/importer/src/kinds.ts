@@ -163,9 +163,9 @@ function describeEc2Role({ auth_type, inferred_entity_type }: JsonObject): strin
 }
 
 function describeAwsCredentialType({ credential_type: type }: JsonObject): string | undefined {
-  return type === 'iam_user' || type === 'assumed_role'
+  return ['iam_user', 'assumed_role', 'federation_token', 'iam_user,federation_token'].some((known) => known === type)
     ? undefined
-    : 'Lockstep issues only iam_user and assumed_role credentials: replace or delete the role';
+    : 'Lockstep issues only iam_user, assumed_role and federation_token credentials: replace or delete the role';
 }
 
 export function normalizeAuthType(type: string): string {

@@ -19,7 +19,7 @@ const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';
 /** Built-in policies that cannot be edited. */
 const builtIn: ReadonlySet<string> = new Set(['root', 'response-wrapping']);
-/** Paths that Vault's built-in `default` policy grants but Lockstep's does not. */
+/** Paths on which the built-in `default` policies of Vault, OpenBao and Lockstep differ. */
 const stockPaths = ['sys/renew', 'sys/control-group/request'];
 /** Matches templates that use entity, alias or group ids, which change on import. */
 export const idTemplate: RegExp =

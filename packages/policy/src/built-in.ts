@@ -51,6 +51,9 @@ path "identity/entity/name/{{identity.entity.name}}" {
 path "sys/leases/lookup" {
   capabilities = ["update"]
 }
+path "sys/renew" {
+  capabilities = ["update"]
+}
 path "sys/leases/renew" {
   capabilities = ["update"]
 }

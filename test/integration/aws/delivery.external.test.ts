@@ -126,3 +126,17 @@ test('the agent extends an IAM user and replaces a session before they expire', 
   machine.clockOffsetMs = 12 * 60_000;
   await machine.waitFor(() => machine.readJson('app/web')['AccessKeyId'] !== web['AccessKeyId']);
 });
+
+test('the agent requests one session with the lifetime and the name of its source', async () => {
+  await cluster.write('aws/roles/app', { credential_type: 'assumed_role', role_arns: `${accountArn}:role/web` });
+  await cluster.write('sys/policies/acl/app', { policy: 'path "aws/sts/app" { capabilities = ["update"] }' });
+  const machine = await Machine.create(cluster, 'long', { token_policies: 'app', token_ttl: '24h' });
+  onTestFinished(() => machine.stop());
+  const files = { aws: { from: 'aws/sts/app', ttl: '12h', role_session_name: 'long', format: 'aws-process' } };
+  for (const _ of ['start', 'restart']) {
+    await machine.start({ app: { files } });
+    await machine.waitUntilReady('app');
+  }
+  expect(aws.calls.filter((call) => call['RoleSessionName'] === 'long')).toMatchObject([{ DurationSeconds: '43200' }]);
+  expect((Date.parse(machine.readJson('app/aws')['Expiration'] ?? '') - Date.now()) / 3_600_000).toBeCloseTo(12, 1);
+});

@@ -14,6 +14,9 @@ const session = { credential_type: 'assumed_role' };
 const invalidRoles = [
   {},
   { credential_type: 'other' },
+  { credential_type: 'federation_token', session_tags: 'a=b' },
+  { arn: 'a' },
+  { ...user, policy: '{}' },
   ...[
     { role_arns: roleArn },
     { default_sts_ttl: 900 },
@@ -53,6 +56,20 @@ const listSteps = (rootConfig: JsonFields): readonly Step[] => [
   ...['GET aws/roles/U', 'GET aws/roles/u', 'GET aws/creds/absent', 'GET aws/creds/U'].map((line): Step => [line]),
   ['POST sys/leases/renew', { increment: 100 }],
   ['POST sys/leases/revoke', { sync: true }],
+  ...[
+    { credential_type: 'federation_token' },
+    { ...policies, iam_groups: 'team', default_sts_ttl: '36h' },
+    { policy: policies.policy_document },
+    { default_sts_ttl: 1_000 },
+    { arn: policyArn },
+    { arn: roleArn },
+    { default_sts_ttl: 1_000 },
+  ].flatMap((body): Step[] => [
+    ['POST aws/roles/f', body],
+    ['GET aws/roles/f'],
+    ['GET aws/creds/f'],
+    ['POST aws/sts/f'],
+  ]),
   ['POST aws/config/root', { username_template: '{{.PolicyName}}.{{.Type}}.{{.DisplayName}}-{{random 20}}' }],
   ['POST aws/sts/U', { ttl: 1_000 }],
   [
@@ -97,6 +114,7 @@ function normalize(value: unknown, line: string): unknown {
   });
   return JSON.parse(
     text
+      .replaceAll(/"vault-\d{10}-[A-Za-z\d]{15}"/g, '"FEDERATED"')
       .replaceAll(/(-\d{10})?-[A-Za-z\d]{20}\b/g, '-RANDOM')
       .replaceAll(/\.(root|token)-|-(root|token)-/g, '-CALLER-'),
   );
@@ -124,7 +142,7 @@ async function runSteps(aws: AwsProxy, name: string, address: string, token: str
     const { data, lease_id: id, lease_duration, renewable } = response.body;
     if (typeof id === 'string' && id !== '') leaseId = id;
     const changes = aws.calls
-      .filter(({ Action = '' }) => !/^(Get|List)/.test(Action))
+      .filter(({ Action = '' }) => !/^(Get(?!FederationToken)|List)/.test(Action))
       .filter((call) => !isRepeatedRemoval(call))
       .map((call) => ({ ...call, UserName: call['UserName']?.replace(name, 'ROOT') }));
     results.push(normalize({ line, status: response.status, data, lease_duration, renewable, changes }, line));
@@ -143,5 +161,5 @@ test("responses and changes in AWS equal Vault's", async (context) => {
   await aws.iam.createUser({ UserName: 'backup' });
   const expected = await runSteps(aws, 'reference', vault.address, vault.rootToken);
   expect(await runSteps(aws, 'lockstep', node.http, node.rootToken)).toEqual(expected);
-  expect(JSON.stringify(expected)).toMatch(/CreateUser.*DeleteUser.*security_token.*expiration/);
+  expect(JSON.stringify(expected)).toMatch(/CreateUser.*DeleteUser.*GetFederationToken.*security_token.*expiration/);
 });

@@ -12,6 +12,7 @@ import {
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { Client } from '../containment/fleet.fixture.ts';
+import { createToken } from '../plugins/scripted-mounts.fixture.ts';
 
 const motoCommand = findMotoServerCommand();
 const minuteMs = 60_000;
@@ -214,6 +215,42 @@ describe('sessions', () => {
     expect((await node.call('GET', 'aws/sts/empty')).text).toContain('have no policies');
   });
 });
+
+test.each([
+  ['federated', { credential_type: 'federation_token', policy_document: formatPolicy() }],
+  ['legacy', { policy: formatPolicy() }],
+])('a containment lists the federation token of a %s role for 36 hours', async (name, role) => {
+  const root = new Client({ node });
+  await write(`aws/roles/${name}`, role);
+  expect((await node.call('GET', `aws/sts/${name}?ttl=36h`, { token: await logIn(name) })).status).toBe(200);
+  await root.contain(name, { reason: 'stolen' });
+  const valid_until = expect.toSatisfy((time: string) => Date.parse(time) > Date.now() + 35 * 60 * minuteMs);
+  expect(await root.waitForScan(name)).toMatchObject({
+    valid_elsewhere: { items: [{ kind: 'aws-session', path: `aws/sts/${name}`, valid_until }] },
+  });
+});
+
+test('a token with only the default policy renews a lease at sys/renew', async () => {
+  const { lease_id } = (await node.call('GET', 'aws/creds/user')).body;
+  const { auth } = (await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } })).body;
+  const renewal = await node.call('PUT', 'sys/renew', {
+    token: Object(auth).client_token,
+    body: { lease_id, increment: 600 },
+  });
+  expect(renewal.body).toMatchObject({ lease_id, lease_duration: 600 });
+  await write('sys/leases/revoke', { lease_id, sync: true });
+});
+
+test.each(['denied_parameters', 'allowed_parameters'])(
+  '%s with policy_document refuses the legacy field',
+  async (rule) => {
+    const token = await createToken(
+      node,
+      `path "aws/roles/*" {\ncapabilities = ["update"]\n${rule} = { policy_document = [] }\n}`,
+    );
+    expect((await node.call('PUT', 'aws/roles/bypass', { token, body: { policy: '{}' } })).status).toBe(403);
+  },
+);
 
 test('a containment deletes IAM users, lists sessions, and rotates static keys', async () => {
   const root = new Client({ node });

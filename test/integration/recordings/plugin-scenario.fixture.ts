@@ -16,6 +16,7 @@ export async function recordPluginMount(
     { type: 'pluginRegistered', engineClass: 'auth', name: 'corp', version: 'v1.0.0', ...file },
     { type: 'pluginRegistered', engineClass: 'secret', name: 'corp', version: 'v1.0.0', ...file },
     { type: 'pluginDeregistered', engineClass: 'secret', name: 'corp', version: 'v1.0.0' },
+    { type: 'pluginPinned', engineClass: 'auth', name: 'corp', version: 'v1.0.0' },
     { type: 'mountEnabled', ...mountRecordCodec.initial, ...mount },
     { type: 'mountPluginChanged', id, plugin: { ...plugin, reloads: 1, isStandbyWaived: true } },
   ];

@@ -12,6 +12,8 @@ const rows = [
     'findNextRotationMs(state, name, settings)', 'undefined'],
   ['any-key-exportable', 'rule/transit', 'transit', '/export-key.ts',
     '!isPublic && !settings.isExportable', 'false'],
+  ['legacy-aws-role-at-both-paths', 'rule/aws', 'settings', '/engine-aws/src/engine.ts',
+    'role.isLegacy && folder !== ownFolder', 'false'],
   ['domain-suffix-allowed', 'certificate/exceeds-role', 'pki', '/name-rules.ts',
     '(host.endsWith(`.${domain}`)', '(host.endsWith(domain)'],
   ['tidy-deletes-current-revocations', 'certificate/crl', 'pki', '/tidy/expired.ts',

@@ -28,6 +28,11 @@ const awsScript = `
   write config/lease lease=1h lease_max=2h
   write roles/a credential_type=assumed_role role_arns=arn:aws:iam::123456789012:role/a
   ! write (sts|creds)/a role_arn=arn:aws:iam::123456789012:role/b
+  write roles/a arn=arn:aws:iam::123456789012:policy/a
+  read roles/a -> credential_type=iam_user
+  ! write sts/a
+  write roles/a credential_type=federation_token
+  ! write (sts|creds)/a ttl=1m
   delete roles/a
   ! read roles/a`;
 
@@ -64,6 +69,11 @@ const rootScript = `
   write sys/capabilities-accessor accessor=$accessor path=a -> capabilities=root
   write sys/capabilities-self path=a -> capabilities=root
   write (auth/token|sys/leases)/tidy
+  ! write sys/plugins/pins/secret/a version=v1.0.0
+  delete sys/plugins/pins/secret/a
+  ! read sys/plugins/pins/secret/a
+  read sys/plugins/pins
+  ! write sys/plugins/catalog/a command=a
   write sys/rotate/keyring
   ! write sys/forwarding/mounts/$mount
   delete sys/forwarding/journal/$mount

@@ -206,6 +206,8 @@ export class Source {
     if (resumed !== undefined) {
       this.#value = { kind: 'leased', fields: resumed.fields, lease: resumed.lease };
       this.#replaced = resumed.replaced;
+      // A renewal would fail, and so replace the credential at each start.
+      if (!resumed.lease.isRenewable) this.#renewAtMs = resumed.lease.expiresAtMs - resumed.lease.ttlSeconds * 500;
     }
     if (this.validity !== undefined) this.#options.checkFields?.(this.#value.fields);
     const delayMs = await this.#refresh(signal).catch((error: unknown) => {

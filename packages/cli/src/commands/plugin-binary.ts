@@ -4,9 +4,8 @@ import { basename, resolve } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { databaseProtocol } from '@lockstep/database-plugin/vault/program-kind';
+import { speaksDatabaseProtocol } from '@lockstep/database-plugin/vault/program-kind';
 import type { Backend, BackendPlugin, PluginOperation, PluginResult, SystemView } from '@lockstep/plugin-host/backend';
-import { VaultPlugin } from '@lockstep/plugin-host/go-plugin/vault-plugin';
 import { pluginCallTimeoutMs, pluginExecutableBytesMax } from '@lockstep/plugin-host/limits';
 import { createMemoryStorage } from '@lockstep/plugin-host/memory-storage';
 import { openBackendPlugin } from '@lockstep/plugin-host/open-backend-plugin';
@@ -79,20 +78,8 @@ async function describePlugin(file: PluginFile): Promise<Description> {
   try {
     return await describeBackend(plugin, file.name);
   } catch (error) {
-    if (!(await isDatabasePlugin(file))) throw error;
+    if (!(await speaksDatabaseProtocol(file))) throw error;
     return { type: 'database', version: '', paths: [], unauthenticated_paths: [], sudo_paths: [], warnings: [] };
-  } finally {
-    await plugin.close();
-  }
-}
-
-async function isDatabasePlugin(file: PluginFile): Promise<boolean> {
-  const plugin = new VaultPlugin(file, databaseProtocol);
-  try {
-    await plugin.acquireSlot();
-    return true;
-  } catch {
-    return false;
   } finally {
     await plugin.close();
   }

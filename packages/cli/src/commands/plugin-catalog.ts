@@ -37,17 +37,25 @@ interface RegisterOptions extends EntryOptions {
 }
 
 function register(connect: SessionFactory): Command {
-  return createEntryCommand('register', 'add a file of the plugin directory to the catalog', '-sha256=… secret ldap')
+  return command('register', 'add a file of the plugin directory to the catalog', [
+    'lockstep plugin register -sha256=… secret ldap',
+  ])
+    .argument('[type]', 'auth, database or secret; without it, the node starts the plugin to detect its type')
+    .argument('[name]')
+    .option('--version <version>', 'the version of the plugin, such as v1.2.3')
     .requiredOption('--sha256 <hex>', "the file's SHA-256, which every node checks before it starts the plugin")
     .option('--command <file>', "the file's name in the plugin directory (default: the plugin's name)")
     .option('--args <arguments>', 'comma-separated arguments of the plugin (repeatable)', collectRepeatedOption)
     .option('--env <name=value>', "a variable of the plugin's environment (repeatable)", collectRepeatedOption)
-    .action(async (type: string, name: string, options: RegisterOptions, self: Command) => {
+    .action(async (first: string | undefined, second: string | undefined, options: RegisterOptions, self: Command) => {
+      const name = second ?? first;
+      if (name === undefined) throw createLocalError("give the plugin's name");
+      const path = second === undefined ? name : `${first}/${name}`;
       const { api, format, terminal } = connect(self);
       const { sha256, version, env } = options;
       const args = options.args?.flatMap((item) => item.split(','));
       const body = { sha256, version, env, args, command: options.command ?? name };
-      const response = await api.call('write', `${catalogPath}/${type}/${name}`, body);
+      const response = await api.call('write', `${catalogPath}/${path}`, body);
       printResponse(terminal, response, { format, done: `Success! Registered plugin: ${name}` });
     });
 }

@@ -33,3 +33,16 @@ export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly clo
     close: async () => await plugin.close(),
   };
 }
+
+/** Starts an executable, and reports whether it completes the handshake of a database plugin. */
+export async function speaksDatabaseProtocol(file: PluginFile): Promise<boolean> {
+  const plugin = new VaultPlugin(file, databaseProtocol);
+  try {
+    await plugin.acquireSlot();
+    return true;
+  } catch {
+    return false;
+  } finally {
+    await plugin.close();
+  }
+}

@@ -20,7 +20,9 @@ export function createAwsImporter(mount: RawMount): RawImporter {
 /** Vault serves a role from before its version 0.11 at only one of `creds/` and `sts/`. Its API does not show that. */
 async function reportLegacyRoles(migration: MigrationContext, { path, storage, parallel }: RawMount): Promise<void> {
   await mapConcurrently(await storage.list('role/'), parallel, async (name) => {
-    if ((await storage.read(`role/${name}`))?.json['prohibit_flexible_cred_path'] === true)
+    const role = (await storage.read(`role/${name}`))?.json;
+    // If a role has two types, the path selects one here too.
+    if (role?.['prohibit_flexible_cred_path'] === true && [role['credential_types']].flat().length < 2)
       reportUnenforcedRestriction(
         migration,
         `${path}roles/${name}`,

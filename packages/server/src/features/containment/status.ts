@@ -87,7 +87,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
   ],
   'aws-session': [
     'valid_elsewhere',
-    "Wait until the sessions expire, or revoke the IAM role's sessions in AWS and dismiss this item.",
+    "Wait until the sessions expire, or revoke the IAM role's sessions in AWS and dismiss this item. To end a federation token, deny it in the policy of the mount's IAM user.",
   ],
   secret: [
     'replace',

@@ -14,6 +14,7 @@ import { buildInternalRequest, type InstanceCaller, toLockstepError } from './in
 import { renewPluginLease, revokePluginLease } from './leases.ts';
 import { renewPluginLogin } from './logins.ts';
 import { awaitInstances, createMountPlugins, listPluginMounts } from './mount-plugins.ts';
+import { pinRoutes } from './pin-routes.ts';
 import { PluginCatalog } from './plugin-catalog.ts';
 import { PluginInstances } from './plugin-instances.ts';
 import { PluginRequests } from './plugin-requests.ts';
@@ -83,7 +84,7 @@ function createPlugins(node: FeatureContext): Plugins {
     },
     readHelp: (mount, path, deadline) => readHelp(send, { mount, path, deadline }),
   };
-  const routes = pluginRoutes(runtime, catalog, [...createReloadRoutes(starter), status]);
+  const routes = pluginRoutes(runtime, catalog, [...createReloadRoutes(starter), ...pinRoutes, status]);
   return {
     catalog,
     instances,

@@ -50,3 +50,5 @@ export const leaderRetryDelayMs = 50;
 export const leaderWaitMs = 10_000;
 /** Time for a node to hash the binaries of all mounted plugins. */
 export const binaryCheckTimeoutMs = 20_000;
+/** Registrations without a type that a node runs and queues. Each starts the plugin's binary. */
+export const typeDetectionLimits = { inFlightMax: 1, queuedMax: 16 } as const;

@@ -29,7 +29,13 @@ export function createMountPlugins(starter: PluginStarter): MountPlugins {
     selectVersion: (call, wanted) => {
       const versions = catalog.listVersions(wanted.class, wanted.name);
       if (versions.length === 0 || !isPluginAllowed(runtime, call.namespace, wanted.name)) return undefined;
-      if (wanted.version === '') return versions[0];
+      const pinned = catalog.findPinnedVersion(wanted.class, wanted.name);
+      if (wanted.version === '') return pinned ?? versions[0];
+      if (pinned !== undefined && wanted.version !== pinned)
+        throw fieldError(
+          'plugin_version',
+          `must be ${pinned}, to which "${wanted.name}" is pinned in sys/plugins/pins`,
+        );
       if (versions.includes(wanted.version)) return wanted.version;
       const known = versions.map((version) => version || 'an unversioned entry').join(', ');
       throw fieldError('plugin_version', `is not in the catalog, which has ${known} of "${wanted.name}"`);

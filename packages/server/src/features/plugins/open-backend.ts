@@ -45,6 +45,14 @@ export async function startBackend(
   }
 }
 
+const discard = async (): Promise<undefined> => undefined;
+export const emptyStorage: BackendOptions['storage'] = {
+  get: discard,
+  put: discard,
+  delete: discard,
+  list: async () => [],
+};
+
 /** Checks that a plugin starts. It gets an empty storage and is not initialized, so it has nothing to act on. */
 export async function tryBackend(
   file: PluginFile,
@@ -52,8 +60,11 @@ export async function tryBackend(
   system: BackendOptions['system'],
   stopping: AbortSignal,
 ): Promise<void> {
-  const discard = async (): Promise<undefined> => undefined;
-  const storage = { get: discard, put: discard, delete: discard, list: async () => [] };
-  const { stop } = await startBackend(file, settings, { backendUuid: randomUUID(), storage, system }, stopping);
+  const { stop } = await startBackend(
+    file,
+    settings,
+    { backendUuid: randomUUID(), storage: emptyStorage, system },
+    stopping,
+  );
   await stop();
 }

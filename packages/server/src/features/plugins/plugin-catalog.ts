@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { MountPlugin, RegisteredPlugin } from '@lockstep/engine-system/facts.generated';
-import { type CatalogedPlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { type CatalogedPlugin, findPinnedVersion, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 
 export interface PluginSettings {
   /** Plugins declared in this node's configuration file. */
@@ -65,6 +65,10 @@ export class PluginCatalog {
       .toSorted(comparePreference);
   }
 
+  findPinnedVersion(engineClass: EngineClass, name: string): string | undefined {
+    return findPinnedVersion(this.#system(), engineClass, name);
+  }
+
   findBackendFile(engineClass: EngineClass, { name, version }: PluginName): PluginFile | undefined {
     const found = readPlugins(this.#system()).find(
       ({ registered: one }) => one.engineClass === engineClass && one.name === name && one.version === version,
@@ -99,6 +103,10 @@ export class PluginCatalog {
     const { pluginDirectory: folder } = this.settings;
     return { name, version, path: folder === undefined ? '' : join(folder, command), sha256, args, env };
   }
+}
+
+export function canonicalizeVersion(version: string): string {
+  return version === '' ? '' : `v${version.replace(/^v/, '')}`;
 }
 
 /** Orders the unversioned entry first, and then versions from the highest. A release precedes its pre-releases. */

@@ -4,20 +4,27 @@ import { type Call, type Decision, type Engine, type Route, createRouteFactory }
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/databases';
+import { builtInPluginNames, checkPluginFile, isDatabasePlugin } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
-import { isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { findPinnedVersion, isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../../engines.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { version as ownVersion } from '../../version.ts';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
+import { getCallScope } from '../../request/scope.ts';
+import { detectBackendType } from './detect-type.ts';
+import { typeDetectionLimits } from './limits.ts';
+import { createSystemView } from './system-view.ts';
 import { listPluginMounts } from './mount-plugins.ts';
-import { findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
+import { canonicalizeVersion, findUnsafeField, type PluginCatalog } from './plugin-catalog.ts';
 import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { warnOfLeases } from './remaining-leases.ts';
+
+type CatalogRuntime = StateReader & Parameters<typeof createSystemView>[0];
 
 const route = createRouteFactory<SystemFact>();
 
@@ -39,7 +46,7 @@ const registration = {
 
 /** Returns the `sys/plugins` routes, which manage the catalog, followed by `others`. */
 export function pluginRoutes(
-  runtime: StateReader,
+  runtime: CatalogRuntime,
   plugins: PluginCatalog,
   others: readonly Route<SystemFact>[],
 ): Engine {
@@ -100,8 +107,35 @@ function readRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
   ];
 }
 
-function writeRoutes(runtime: StateReader, plugins: PluginCatalog): readonly Route<SystemFact>[] {
+function writeRoutes(runtime: CatalogRuntime, plugins: PluginCatalog): readonly Route<SystemFact>[] {
+  const detections = new ConcurrencyLimiter(
+    typeDetectionLimits,
+    () => new LockstepError('rate-limited', 'too many plugins are starting; try again shortly'),
+  );
   return [
+    route.reviewed({
+      operation: 'write',
+      path: 'plugins/catalog/:name',
+      restrictedBy: types.map((type) => `plugins/catalog/${type}/:name`),
+      changes: 'nothing',
+      summary: 'Register a plugin, after starting it to detect its type',
+      needsSudo: true,
+      fields: {
+        ...registration,
+        type: textField({ description: 'Plugin type, to skip the detection', default: 'unknown', max: 16 }),
+      },
+      handle: async (call, fields) => {
+        if (types.some((type) => type === fields.name))
+          reject("missing plugin name; add it to the path, after the plugin's type");
+        if (!['', 'unknown'].includes(fields.type)) return await register(call, plugins, fields);
+        const file = plugins.resolveFile(await checkRegistration(call, plugins, { ...fields, type: 'secret' }));
+        const system = createSystemView(runtime, { scope: getCallScope(call), view: call.mount });
+        const detect = async (): Promise<PluginType> =>
+          (await isDatabasePlugin(file)) ? 'database' : await detectBackendType(file, system, call.signal);
+        const type = await detections.run(detect, { signal: call.signal });
+        return await register(call, plugins, { ...fields, type });
+      },
+    }),
     route.reviewed({
       operation: 'write',
       path: 'plugins/catalog/:type/:name',
@@ -122,15 +156,23 @@ function writeRoutes(runtime: StateReader, plugins: PluginCatalog): readonly Rou
   ];
 }
 
-/**
- * Registers a plugin, with Vault's error messages and validation order. The plugin file must exist on this node. Other
- * nodes check for the file when they first use the plugin.
- */
 async function register(
   call: Call,
   plugins: PluginCatalog,
   fields: FieldValues<typeof registration>,
 ): Promise<Decision<SystemFact>> {
+  return { facts: [{ type: 'pluginRegistered', ...(await checkRegistration(call, plugins, fields)) }], reply: {} };
+}
+
+/**
+ * Validates an entry, with Vault's error messages and validation order. The plugin file must exist on this node. Other
+ * nodes check for the file when they first use the plugin.
+ */
+async function checkRegistration(
+  call: Call,
+  plugins: PluginCatalog,
+  fields: FieldValues<typeof registration>,
+): Promise<RegisteredPlugin> {
   const isDatabase = requireType(fields.type) === 'database';
   if (fields.oci) throw fieldError('oci', 'is not supported: plugins must be local files');
   const plugin = validatePlugin(fields);
@@ -143,7 +185,7 @@ async function register(
   if (registered.length >= pluginsMax)
     throw new LockstepError('invalid-input', `at most ${pluginsMax} plugins can be registered`);
   await (isDatabase ? checkPluginFile : verifyPluginFile)(plugins.resolveFile(plugin));
-  return { facts: [{ type: 'pluginRegistered', ...plugin }], reply: {} };
+  return plugin;
 }
 
 function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {
@@ -186,6 +228,8 @@ async function deregister(
     const known = versions.map((one) => one || 'an unversioned entry').join(', ');
     return { reply: { warnings: [`nothing was removed: the catalog has ${known} of "${name}"; specify the version`] } };
   }
+  if (findPinnedVersion(call.state, engineClass, name) === version)
+    reject(`cannot delete a pinned version; first delete sys/plugins/pins/${engineClass}/${name}`);
   const warnings = listPluginMounts(runtime)
     .filter((mount) => !mount.isDisabled && isSamePlugin(removed, { ...mount.plugin, engineClass: mount.class }))
     .map((mount) => `"${getFullPath(mount)}" uses the removed plugin, and cannot start again until it is registered`)
@@ -194,10 +238,6 @@ async function deregister(
     facts: [{ type: 'pluginDeregistered', name, version, engineClass }],
     reply: warnings.length === 0 ? {} : { warnings },
   };
-}
-
-function canonicalizeVersion(version: string): string {
-  return version === '' ? '' : `v${version.replace(/^v/, '')}`;
 }
 
 /** Returns `RegisteredPlugin.engineClass`. */

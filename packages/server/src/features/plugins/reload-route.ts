@@ -1,7 +1,7 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
-import type { SystemFact } from '@lockstep/engine-system/facts.generated';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { MountId } from '@lockstep/contract/ids';
@@ -68,11 +68,25 @@ function addReloadId(call: Call, given: string, decision: Decision<SystemFact>):
   };
 }
 
-function reloadPlugin(starter: PluginStarter, call: Call, name: string): Promise<Decision<SystemFact>> {
+async function reloadPlugin(starter: PluginStarter, call: Call, name: string): Promise<Decision<SystemFact>> {
   if (!readPlugins(call.state).some(({ registered }) => registered.name === name))
     reject(`plugin not found in the catalog: "${name}"`);
   const affected = listPluginMounts(starter.runtime).filter((mount) => mount.plugin.name === name && !mount.isDisabled);
-  return restartAfter(starter, affected, [{ type: 'pluginReloaded', name }]);
+  const pinned = affected.map((mount) => applyPin(starter, mount));
+  // Each namespace has a mount table of its own.
+  const parentFacts = pinned
+    .filter(({ plugin }, index) => plugin.version !== affected[index]?.plugin.version)
+    .map(({ scope: { mounts }, view, plugin }) => ({
+      mount: mounts.system,
+      factVersion: call.factVersion,
+      fact: systemFacts.encode({ type: 'mountPluginChanged', id: view.id, plugin }),
+    }));
+  return { ...(await restartAfter(starter, pinned, [{ type: 'pluginReloaded', name }])), parentFacts };
+}
+
+function applyPin({ catalog }: PluginStarter, mount: PluginMount): PluginMount {
+  const version = catalog.findPinnedVersion(mount.class, mount.plugin.name) ?? mount.plugin.version;
+  return { ...mount, plugin: { ...mount.plugin, version } };
 }
 
 function reloadMounts(starter: PluginStarter, call: Call, paths: readonly string[]): Promise<Decision<SystemFact>> {
@@ -81,9 +95,10 @@ function reloadMounts(starter: PluginStarter, call: Call, paths: readonly string
   const affected = [...new Set(paths.map((path) => `${path.replace(/^sys\/(?=auth\/)/, '').replace(/\/$/, '')}/`))].map(
     (path) => {
       const record = byPath.get(path) ?? reject(`cannot fetch mount entry on "${path}"`);
-      return (
+      return applyPin(
+        starter,
         findPluginMount(starter.runtime, MountId(record.id)) ??
-        reject(`"${path}" cannot be reloaded: its engine is built in`)
+          reject(`"${path}" cannot be reloaded: its engine is built in`),
       );
     },
   );
