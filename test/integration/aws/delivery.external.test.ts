@@ -112,7 +112,9 @@ test.each(sources)(
 );
 
 test('the agent extends an IAM user and replaces a session before they expire', async () => {
-  const machine = await Machine.create(cluster, 'renewing');
+  // The clock's offset moves no timer, so only a source that polls notices it.
+  await cluster.write('sys/policies/acl/polling', { policy: 'path "sys/revalidate" { capabilities = ["deny"] }' });
+  const machine = await Machine.create(cluster, 'renewing', { token_policies: 'hosts,polling' });
   onTestFinished(() => machine.stop());
   const format = 'aws-process';
   await machine.start({

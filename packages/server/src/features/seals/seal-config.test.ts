@@ -94,7 +94,7 @@ describe('seal configuration', () => {
   test.each([
     [{ type: 'static', name: 'shamir', key_file: 'k' }, /seal\.name must not be shamir/],
     [{ type: 'pkcs11', lib: 'a.so' }, /seal\.lib must be an absolute path/],
-    [{ type: 'pkcs11', lib: '/a.so' }, /seal\.token_label or slot must be set/],
+    [{ type: 'pkcs11', lib: '/a.so' }, /seal\.token_label or slot or serial must be set/],
     [
       { type: 'pkcs11', lib: '/a.so', slot: '1', pin: 'a', key_label: 'a', mechanism: '0x1085' },
       /seal\.mechanism must be/,
