@@ -72,7 +72,7 @@ function renderService(service: protobuf.Service, names: MessageNames): string {
 
 function renderInterface(type: protobuf.Type, names: MessageNames): string {
   const isRequest = names.get(type)?.direction === 'request';
-  const members = type.fieldsArray
+  const members = listCurrentFields(type)
     // Omit `empty_fields` from the type. The client sets it automatically, from the request's empty lists and maps.
     .filter((field) => field.name !== 'empty_fields')
     .map((field) => {
@@ -126,7 +126,7 @@ function renderSchema(services: readonly protobuf.Service[], names: MessageNames
     (name) => sys?.lookupType(name) ?? [],
   );
   const messages = [...names.keys(), ...generic].map((type) => {
-    const fields = type.fieldsArray.map((field) => `${field.name}: ${renderFieldSchema(field, names)}`);
+    const fields = listCurrentFields(type).map((field) => `${field.name}: ${renderFieldSchema(field, names)}`);
     return `  ${nameOf(type, names)}: {${fields.length === 0 ? '' : ` ${fields.join(', ')} `}},\n`;
   });
   return `${header}\nimport type { MessageSchema, RpcSchema } from './schema.ts';
@@ -172,3 +172,8 @@ const isRequired = (field: protobuf.Field): boolean => field.comment?.startsWith
 const hasPresence = (field: protobuf.Field): boolean => field.options?.['proto3_optional'] === true;
 const shortName = (service: protobuf.Service): string => service.name.replace(/Service$/, '');
 const lowerFirst = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1);
+
+/** Omits a field that `NAME_json` has superseded, because both have the same name in the client. */
+function listCurrentFields({ fieldsArray, fields }: protobuf.Type): readonly protobuf.Field[] {
+  return fieldsArray.filter(({ name }) => !(`${name}_json` in fields));
+}

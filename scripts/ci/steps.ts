@@ -81,7 +81,7 @@ const rows: readonly Row[] = [
   { name: 'docs', part: 'programs', tier: 'full', limitMinutes: 30, privilege: 'root',
     summary: 'Run the commands in the documentation',
     suites: { docs: ['test/docs'] }, tools: ['bao', 'bwrap', 'cc', 'grpcurl', 'ip', 'moto_server', 'nginx',
-    'pkcs11-tool', 'prometheus', 'promtool', 'psql', 'psycopg', 'slapd', 'softhsm2-util', 'sshd', 'vault',
+    'pgbouncer', 'pkcs11-tool', 'prometheus', 'promtool', 'psql', 'psycopg', 'slapd', 'softhsm2-util', 'sshd', 'vault',
     ...databases] },
 
   { name: 'etcd-cases', part: 'consensus', tier: 'full', limitMinutes: 5,

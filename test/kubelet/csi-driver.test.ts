@@ -435,8 +435,12 @@ test("mounts a service's volume, and follows its definition", async () => {
   await database.logIn(user, password);
   expect(await fetchSvid(volume)).toMatchObject({ spiffeId: 'spiffe://example.org/service/fleet' });
 
-  await write('sys/services/fleet', { ...service, env: { ...service.env, API: 'apps/fleet' } });
-  await plane.waitFor('the new variable', async () => read('env') === `API_KEY=example-key\n${account}`);
+  const LOGIN = { from: service.env.DB, template: '{{username}}@db' };
+  await write('sys/services/fleet', { ...service, env: { ...service.env, API: 'apps/fleet', LOGIN } });
+  await plane.waitFor(
+    'the new variable',
+    async () => read('env') === `API_KEY=example-key\n${account}LOGIN=${user}@db\n`,
+  );
   await plane.request('POST', '/api/v1/namespaces/shop/serviceaccounts', { metadata: { name: 'impostor' } });
   await createPod('impostor', { service: 'fleet' }, { serviceAccountName: 'impostor' });
   expect(await waitForMountFailure('impostor')).toMatch(/not authorized.*lockstep service check fleet/);

@@ -50,10 +50,10 @@ export async function enableJobs(world: World, mount: string): Promise<(place: s
   };
 }
 
-/** Converts a host group's name, or `REPOSITORY@BRANCH`, to a value of `runs_on`. */
+/** Converts host groups joined by `+`, or `REPOSITORY@BRANCH`, to a value of `runs_on`. */
 export function toRunsOn(place: string, mount: string): object {
   const [repository, branch] = place.split('@');
-  return branch === undefined ? { hosts: place } : { github: { repository, branch }, mount };
+  return branch === undefined ? { hosts: place.split('+') } : { github: { repository, branch }, mount };
 }
 
 /** Invites and enrolls a host. Two machines present the invitation, and at most one may succeed. */

@@ -22,6 +22,8 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'pki/root/sign-self-issued'],
   ['write', 'spiffe/rotation/taint'],
   ['write', 'ssh/import/issuers/{issuer_id}'],
+  ['write', 'sys/access-rules/{name}'],
+  ['delete', 'sys/access-rules/{name}'],
   ['read', 'sys/access/tighten'],
   ['read', 'sys/audit'],
   ['read', 'sys/audit-heads'],

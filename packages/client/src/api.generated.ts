@@ -3629,14 +3629,22 @@ export interface ServicesPutServiceRequest {
   readonly owner: string;
   /** An object with one of hosts, kubernetes, github and gitlab. */
   readonly runs_on: JsonObject;
-  /** Maps a prefix to PATH, or a variable to PATH#FIELD. */
-  readonly env?: { readonly [key: string]: string } | undefined;
   /** Maps a file's name to its source and format. */
   readonly files?: JsonObject | undefined;
   /** The services that may call this one. */
   readonly peers?: readonly string[] | undefined;
   /** Runs every check, and changes nothing. */
   readonly dry_run?: boolean | undefined;
+  /** Instead of env, if a variable has a value or a template. */
+  readonly env?: JsonObject | undefined;
+  /** Secrets whose fields become variables of the same names. */
+  readonly env_from?: readonly string[] | undefined;
+  /** Variables that must be set and not empty. */
+  readonly require?: readonly string[] | undefined;
+  /** Maps an API path to a list with read, update or both. */
+  readonly allow?: JsonObject | undefined;
+  /** An object with max_parallel. */
+  readonly rollout?: JsonObject | undefined;
 }
 
 export interface ServicesPutServiceResponse {
@@ -3653,7 +3661,6 @@ export interface ServicesGetServiceResponse {
   readonly name: string;
   readonly owner: string;
   readonly runs_on: JsonObject;
-  readonly env: { readonly [key: string]: string };
   readonly files: JsonObject;
   readonly peers: readonly string[];
   /** Increases with each change of the definition or the delivery. */
@@ -3664,6 +3671,12 @@ export interface ServicesGetServiceResponse {
   readonly derived: readonly string[];
   /** The variables, files and SPIFFE ID that an agent obtains for the service. */
   readonly delivery: JsonObject;
+  readonly env: JsonObject;
+  readonly env_from: readonly string[];
+  /** delivery_json tells an empty list from an absent one. */
+  readonly require: readonly string[];
+  readonly allow: JsonObject;
+  readonly rollout: JsonObject;
 }
 
 export interface ListServicesRequest {

@@ -28,7 +28,7 @@ export type ServiceDefinition = {
 
 /** `mount` is the auth method's path. It defaults to `kubernetes` or `jwt`. */
 export type ServicePlace =
-  /** One host group, or a sorted list of several. */
+  /** One host group, or several. A definition's list is sorted. */
   | { readonly hosts: string | readonly string[] }
   /** The service account, as `NAMESPACE/NAME`. */
   | { readonly kubernetes: string; readonly mount?: string }

@@ -14,7 +14,7 @@ import {
 } from './names.ts';
 import { type CertificateNeed, type DelegatedAccess, listNeeds, type Need } from './needs.ts';
 import type { ParsedService } from './parse-definition.ts';
-import { getNamedRolePath, listAcceptedKeyTypes, listCertificateNames, narrowPkiRole } from './pki-role.ts';
+import { getNamedRolePath, listAcceptedKeyTypes, narrowPkiRole } from './pki-role.ts';
 import {
   findWatchedPath,
   formatEventRules,
@@ -153,7 +153,7 @@ function derivePkiRole(
   const requiresCommonName = parseBoolean('require_cn', named['require_cn'] ?? true);
   if (requiresCommonName && requests.some(({ commonName }) => commonName === ''))
     refuse(`needs a common_name, because ${getNamedRolePath(need)} requires one`);
-  const data = narrowPkiRole(named, listCertificateNames(need));
+  const data = narrowPkiRole(named, need);
   return { kind: 'pki-role', path: `${mount}roles/${getServiceRoleName(name)}`, data, keyPath };
 }
 

@@ -42,6 +42,8 @@ export const tokenTtlSeconds = 3_600;
 export const tokenMaxTtlSeconds: number = 24 * 3_600;
 /** Time for which a deleted service's SPIFFE ID logs in to no other role, and a service of its name counts as its successor. */
 export const nameReservationMs: number = 25 * 3_600_000;
+/** Maximum lifetime of a service's certificates if neither the definition nor the role has a TTL. It is a mount's default. */
+export const certificateTtlSecondsDefault: number = 768 * 3_600;
 /** Lifetime of a service's X.509-SVIDs, if the mount's `key_lifetime` allows it. */
 export const svidTtlSeconds = 3_600;
 /** Lifetime of a service's JWT-SVIDs, if the mount's `key_lifetime` allows it. */

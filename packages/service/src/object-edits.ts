@@ -39,7 +39,6 @@ const limits = new Set([
 ]);
 /** Fields that restrict if they are lowered or turned off. 0 selects a default, which may be lower than any value. */
 const allowances = new Set(['client_flag', 'jwt_ttl', 'server_flag', 'token_period', 'ttl']);
-const placeClaims = new Set(['project_path', 'ref', 'ref_type', 'repository']);
 
 /** Returns the JSON with which {@link findEdits} later compares the stored object. It has only a digest of a policy. */
 export function formatBaseline(object: DerivedObject): string {
@@ -57,7 +56,7 @@ export function findEdits(baselineJson: string, stored: JsonObject): ObjectEdits
   const baseline: JsonObject = JSON.parse(baselineJson);
   if (typeof stored['policy'] === 'string') return findPolicyEdits(baseline, stored['policy']);
   const claims = Object.entries(getObjectField(stored, 'bound_claims') ?? {}).filter(
-    ([name]) => !placeClaims.has(name),
+    ([name]) => !listClaims(baseline).includes(name),
   );
   const restrictions = {
     ...Object.fromEntries(Object.entries(stored).filter(([name, value]) => isStricter(name, value, baseline[name]))),
@@ -84,7 +83,7 @@ function onlyDenies(text: string): boolean {
 }
 
 /**
- * Returns a path that a derived policy would newly allow, although a `deny` rule with a wildcard matches it. The exact rule
+ * Returns a path on which a derived policy would grant more, although a `deny` rule with a wildcard matches it. The exact rule
  * would take precedence. A template matches any value.
  *
  * @param attached - The other policies that an administrator has given to the policy's holder.
@@ -98,15 +97,17 @@ export function findOverriddenDenial(
   if (kind !== 'policy' || (attached === undefined && !('policy' in restrictions))) return undefined;
   const compile = ({ policy }: JsonObject = {}): readonly CompiledPolicy[] =>
     typeof policy === 'string' ? [compilePolicy(policy)] : [];
-  const listPaths = (object: JsonObject | undefined): readonly string[] =>
-    compile(object).flatMap(({ rules }) => rules.flatMap(({ pattern, isDeny }) => (isDeny ? [] : pattern.text)));
-  const known = new Set(listPaths(stored));
+  const listGrants = (object: JsonObject | undefined): readonly (readonly [path: string, capability: string])[] =>
+    compile(object)
+      .flatMap(({ rules }) => rules.filter(({ isDeny }) => !isDeny))
+      .flatMap(({ pattern, capabilities }) => [...capabilities].map((name) => [pattern.text, name] as const));
+  const known = new Set(listGrants(stored).map(String));
   const acls = [buildAcl(compile(restrictions)), attached].flatMap(
     (acl) => acl?.forIdentity({ entity: undefined, groups: [], isPartial: true }).inLowerCase() ?? [],
   );
   const isOverridden = (path: string): boolean =>
     acls.map((acl) => acl.findEffectiveRule(path)).some((rule) => rule?.isDeny === true && rule.pattern.text !== path);
-  return listPaths(data).find((path) => !known.has(path) && isOverridden(path.toLowerCase()));
+  return listGrants(data).find((grant) => !known.has(String(grant)) && isOverridden(grant[0].toLowerCase()))?.[0];
 }
 
 /** Returns the restrictions that a PKI role does not show, because the role that it copies is at least as strict. */
@@ -123,9 +124,15 @@ function isStricter(name: string, value: Json | undefined, derived: Json | undef
   return (limits.has(name) || allowances.has(name)) && value !== 0 && Number(value) < Number(derived);
 }
 
-/** Returns the restrictions that an object cannot have, because they come from a login role of another kind. */
-export function listForeignRestrictions({ kind }: DerivedObject, restrictions: JsonObject): readonly string[] {
-  return kind === 'jwt-role' ? [] : Object.keys(restrictions).filter((name) => name.startsWith('bound_'));
+const listClaims = (role: JsonObject): readonly string[] => Object.keys(getObjectField(role, 'bound_claims') ?? {});
+
+/**
+ * Returns the restrictions that an object cannot keep: those of a login role of another kind, and the claims that the
+ * place now binds, such as `environment`. The team could otherwise change or remove such a claim.
+ */
+export function listForeignRestrictions({ kind, data }: DerivedObject, restrictions: JsonObject): readonly string[] {
+  if (kind !== 'jwt-role') return Object.keys(restrictions).filter((name) => name.startsWith('bound_'));
+  return listClaims(restrictions).flatMap((name) => (listClaims(data).includes(name) ? `bound_claims.${name}` : []));
 }
 
 /** Returns an object with each restriction that it can have. */

@@ -60,6 +60,23 @@ test.each<[object, string, string]>([
   [{ files: many(17, (at) => ({ ...certificate, common_name: `n${at}.example.com` })) }, 'files', 'at most 16'],
   [{ peers: ['a/../b'] }, 'peers.0', 'the name of a service'],
   [file({ from: 'secret/a', template: 'a'.repeat(17_000) }), 'the definition', 'at most 16384 bytes'],
+  [{ runs_on: { hosts: [] } }, 'runs_on.hosts', 'not empty'],
+  [{ runs_on: { hosts: 'abcdefghi'.split('') } }, 'runs_on.hosts', 'at most 8'],
+  [{ runs_on: { github: { repository: 'a/b' } } }, 'runs_on.github', 'needs branch, tag or environment'],
+  [{ runs_on: { github: { repository: 'a/b', branch: 'a', tag: 'b' } } }, 'runs_on.github.tag', 'cannot be combined'],
+  [{ runs_on: { github: { repository: 'a/b', tag: '*-rc' } } }, 'runs_on.github.tag', 'a final *'],
+  [{ runs_on: { github: { repository: 'a/b', environment: '*' } } }, 'runs_on.github.environment', 'wildcard'],
+  [{ env: { PATH: { value: 'a' } } }, 'env.PATH', 'reserved'],
+  [{ env: { A: { value: 'a', from: 'kv/a' } } }, 'env.A.value', 'cannot be combined'],
+  [{ env: { A: { from: 'kv/a' } } }, 'env.A', 'needs value or template'],
+  [{ env: { A: { sources: { a: 'kv/*' }, template: 'a' } } }, 'env.A', 'must name one secret'],
+  [{ env_from: ['sys/a'] }, 'env_from', 'below sys/'],
+  [{ env: { A: 'kv/a' }, require: ['A_key'] }, 'require.0', 'no entry'],
+  [{ allow: { 'transit/*': ['read'] } }, 'allow.transit/*', 'wildcard'],
+  [{ allow: { 'auth/token/create': ['update'] } }, 'allow.auth/token/create', 'below sys/'],
+  [{ allow: { 'kv/a': ['sudo'] } }, 'allow.kv/a.0', 'read, update'],
+  [{ rollout: { max_parallel: '101%' } }, 'rollout.max_parallel', '100%'],
+  [{ runs_on: { kubernetes: 'a/b' }, rollout: { max_parallel: 1 } }, 'rollout', 'needs runs_on.hosts'],
 ])('refuses a definition (%#), and names the service and the key', (change, key, rule) => {
   const parse = (): unknown => parseDefinition('orders', { ...base, ...change });
   expect(parse).toThrow(`service "orders": ${key} `);

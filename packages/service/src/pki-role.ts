@@ -1,8 +1,10 @@
-// Narrows a PKI role to the names that a service declares.
+// Narrows a PKI role to the names and lifetimes that a service declares.
 import { isIP } from 'node:net';
 import { type KeyType, keyTypes } from './delivery/file-spec.ts';
 import type { JsonObject } from '@lockstep/contract/json';
+import { tryParseDuration } from '@lockstep/contract/duration';
 import type { CertificateNeed } from './needs.ts';
+import { certificateTtlSecondsDefault } from './limits.ts';
 
 export interface CertificateNames {
   /** The common names and the DNS names, in lower case. */
@@ -28,12 +30,14 @@ export function listCertificateNames({ requests }: CertificateNeed): Certificate
 }
 
 /**
- * Returns the fields of a role that allows only `names`, and is otherwise like `named`. The caller must check that `named`
- * allows each name, and a hostname as the common name.
+ * Returns the fields of a role that allows only a need's names and TTLs, and is otherwise like `named`. The caller must check
+ * that `named` allows each name, and a hostname as the common name.
  */
-export function narrowPkiRole(named: JsonObject, { dns, ips, uris }: CertificateNames): JsonObject {
+export function narrowPkiRole(named: JsonObject, need: CertificateNeed): JsonObject {
+  const { dns, ips, uris } = listCertificateNames(need);
   return {
     ...named,
+    ...narrowLifetime(named, need),
     allowed_domains: dns,
     allow_bare_domains: true,
     allow_subdomains: false,
@@ -55,6 +59,17 @@ export function narrowPkiRole(named: JsonObject, { dns, ips, uris }: Certificate
     use_csr_common_name: false,
     use_csr_sans: false,
   };
+}
+
+/** A stolen token must not obtain a certificate that outlasts those of the agent. */
+function narrowLifetime(named: JsonObject, { requests }: CertificateNeed): JsonObject {
+  const [ttl = 0, maxTtl] = ['ttl', 'max_ttl'].map((key) => tryParseDuration(named[key]));
+  const longest = Math.max(...requests.map(({ ttlSeconds }) => ttlSeconds ?? (ttl || certificateTtlSecondsDefault)));
+  const max = Math.min(longest, maxTtl || longest);
+  // A role cannot limit `not_after` by both a date and its TTL.
+  const { not_after_bound: bound = 'ttl-limited' } = named;
+  const isOpen = bound === 'permit' || bound === 'ttl-limited';
+  return { ttl: Math.min(ttl, max), max_ttl: max, not_after: '', not_after_bound: isOpen ? 'ttl-limited' : 'forbid' };
 }
 
 /** Returns the key types that a role accepts from an agent, with the cheapest first. */

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { getLoginMount, isPlaceAllowed, parseAllowedPlaces } from './places.ts';
 
 const github = (repository: string, branch = 'main') => ({ github: { repository, branch } });
+const job = (conditions: object) => ({ github: { repository: 'a/b', ...conditions } });
 
 test.each<[ServicePlace, ServicePlace, boolean]>([
   [{ hosts: 'web' }, { hosts: 'web-2' }, false],
@@ -14,6 +15,15 @@ test.each<[ServicePlace, ServicePlace, boolean]>([
   [github('acme/shop'), github('acme/shop', 'Main'), false],
   [github('acme/shop'), { gitlab: github('acme/shop').github }, false],
   [github('acme/*', 'release/*'), github('acme/shop', 'release/1'), true],
+  [{ hosts: 'a' }, { hosts: ['a', 'b'] }, false],
+  [{ hosts: ['a', 'b*'] }, { hosts: ['a', 'b1'] }, true],
+  [job({ tag: 'v*' }), job({ tag: 'v1*', environment: 'live' }), true],
+  [job({ tag: 'v1*' }), job({ tag: 'v*' }), false],
+  [job({ tag: 'v1' }), job({ tag: 'v1*' }), false],
+  [job({ branch: '*' }), job({ tag: 'v1' }), false],
+  [job({ branch: '*' }), job({ environment: 'live' }), false],
+  [job({ environment: '*' }), job({ branch: 'main' }), false],
+  [job({ environment: 'live*' }), job({ branch: 'main', environment: 'live-eu' }), true],
 ])('the entry %j allows %j: %s', (entry, place, expected) => {
   expect(isPlaceAllowed(parseAllowedPlaces([entry]), place, getLoginMount(place))).toBe(expected);
 });

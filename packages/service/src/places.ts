@@ -49,7 +49,10 @@ export function parsePlace(place: Setting, syntax: PlaceSyntax = serviceSyntax):
   const [value, given] = [place.get(kind), place.get('mount').optional];
   if (kind === 'hosts') {
     given?.fail('cannot be combined with hosts');
-    const [first = '', ...rest] = [...new Set(value.asList().map((group) => group.asText(...syntax.hosts)))].sort();
+    const groups = value.asList().map((group) => group.asText(...syntax.hosts));
+    // `lockstep plan` compares an owner record as it is written.
+    if (syntax === recordSyntax && !value.isText) return { hosts: groups };
+    const [first = '', ...rest] = [...new Set(groups)].sort();
     if (rest.length >= groupsPerServiceMax) value.fail(`must have at most ${groupsPerServiceMax} groups`);
     return { hosts: rest.length === 0 ? first : [first, ...rest] };
   }

@@ -112,6 +112,25 @@ it('logs in from GitLab CI at the mount that -login names', async () => {
   expect(await runJob('', 'main')).toEqual(failure(2, /cannot log in at auth\/jwt\/login/));
 });
 
+it('passes a token that ends with the run, and restarts the command when the token is replaced', async () => {
+  await declareService(cluster.node, 'client', { runs_on: { gitlab: repository } });
+  const { child, output, ended } = run(
+    '-service client -keep-token -restart -poll-interval 1s',
+    `echo $VAULT_TOKEN; ${idle}`,
+    { LOCKSTEP_ID_TOKEN: signGitLabJwt('main') },
+  );
+  const listTokens = (): readonly string[] => output.out.match(/\S+/g) ?? [];
+  const send = async (action: string) =>
+    (await cluster.node.call('POST', `auth/token/${action}-self`, { token: listTokens().at(-1) })).status;
+  await expect.poll(listTokens).toHaveLength(1);
+  expect(await send('revoke')).toBe(204);
+  await expect.poll(listTokens).toHaveLength(2);
+  expect(await send('renew')).toBe(200);
+  child.kill();
+  await ended;
+  expect(await send('renew')).toBe(403);
+});
+
 it.each([
   [{ GITHUB_ACTIONS: 'true' }, /service "orders": .*id-token: write/],
   [{ GITLAB_CI: 'true' }, /service "orders": .*declare LOCKSTEP_ID_TOKEN/],

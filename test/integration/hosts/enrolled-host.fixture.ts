@@ -55,14 +55,23 @@ export class HostMachine implements AsyncDisposable {
   }
 
   /** Invites a host to the group `web`, and does what `lockstep agent enroll` does. */
-  static async enroll(
+  static enroll(
     node: TestNode,
     name: string,
     services: readonly string[] = [],
     inviter?: string,
   ): Promise<HostMachine> {
+    return HostMachine.enrollIn(node, 'web', name, { services, inviter });
+  }
+
+  static async enrollIn(
+    node: TestNode,
+    group: string,
+    name: string,
+    { services = [], inviter }: { readonly services?: readonly string[]; readonly inviter?: string | undefined } = {},
+  ): Promise<HostMachine> {
     const machine = new HostMachine(node);
-    const token = await invite(node, 'web', name, inviter);
+    const token = await invite(node, group, name, inviter);
     const { role_id, secret_id } = JSON.parse((await node.call('POST', 'sys/wrapping/unwrap', { token })).text).data;
     const login = { method: 'approle', role_id, secret_id_file: 'agent-secret-id' };
     writeFileSync(join(machine.folder, login.secret_id_file), secret_id, { mode: 0o600 });

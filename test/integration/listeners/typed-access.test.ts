@@ -357,4 +357,13 @@ test('checks a service, and reports its denials', async () => {
     credentials: { tokens: 1 },
     denials: [{ operation: 'read', path: 'secret/other' }],
   });
+  const [env, encode] = [{ A: 'secret/a' }, (value: object) => Buffer.from(JSON.stringify(value))];
+  const added = {
+    env_json: encode({ ...env, B: { value: 'b' } }),
+    env_from: ['secret/b'],
+    require: ['C'],
+    allow_json: encode({ 'flat/a': ['read'] }),
+  };
+  await call(`${service}/PutService`, { name: 'orders', owner: 'shop', runs_on_json: encode(job), ...added }, options);
+  expect(await call(`${service}/GetService`, { name: 'orders' }, options)).toMatchObject({ env, ...added });
 });

@@ -161,8 +161,8 @@ describe('a repeated write', () => {
   test('is refused once the owner has lost a need, and copies a changed PKI role', async () => {
     const { admin, team } = await createShop();
     await team.write(path, orders);
-    await admin.send('PATCH', 'pki/roles/web', { max_ttl: '2h' });
-    expect(await listDrift(admin)).toEqual([expect.stringMatching(/^certificate: .*changed in max_ttl/)]);
+    await admin.send('PATCH', 'pki/roles/web', { ttl: '2h' });
+    expect(await listDrift(admin)).toEqual([expect.stringMatching(/^certificate: .*changed in .*max_ttl/)]);
     await team.write(path, orders);
     expect(await admin.read('data.max_ttl', 'pki/roles/service-shop-orders')).toBe(7_200);
     await admin.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });

@@ -38,8 +38,8 @@ export const mutants: readonly ServerMutant[] = [
     patches: [
       {
         module: '/service/src/expand-service.ts',
-        from: 'narrowPkiRole(named, listCertificateNames(need))',
-        to: '{ ...narrowPkiRole(named, listCertificateNames(need)), allow_any_name: true }',
+        from: 'narrowPkiRole(named, need)',
+        to: '{ ...narrowPkiRole(named, need), allow_any_name: true }',
       },
     ],
   },
@@ -60,6 +60,38 @@ export const mutants: readonly ServerMutant[] = [
     invariant: 'service-stops',
     workloads: ['services'],
     patches: [{ module: '/login/service-login.ts', from: 'name.startsWith(prefix)', to: 'name.endsWith(prefix)' }],
+  },
+  {
+    name: 'added-group-revokes',
+    invariant: 'service-stops/added-group',
+    workloads: ['services'],
+    patches: [
+      {
+        module: '/services/write-service.ts',
+        from: '!includesPlace(definition.runs_on,',
+        to: '!includesPlace(before.definition.runs_on, definition.runs_on) || before && !includesPlace(definition.runs_on,',
+      },
+    ],
+  },
+  {
+    name: 'removed-group-keeps-tokens',
+    invariant: 'revoked-works/service-move',
+    workloads: ['services'],
+    patches: [
+      { module: '/service/src/places.ts', from: 'listPlaceGroups(part).every', to: 'listPlaceGroups(part).some' },
+    ],
+  },
+  {
+    name: 'allow-grants-update',
+    invariant: 'service-exceeds/allow',
+    workloads: ['services'],
+    patches: [{ module: '/service/src/expand-service.ts', from: '[need.capability]', to: "['read', 'update']" }],
+  },
+  {
+    name: 'service-certificate-outlasts-ttl',
+    invariant: 'service-exceeds/lifetime',
+    workloads: ['services'],
+    patches: [{ module: '/service/src/pki-role.ts', from: '...narrowLifetime(named, need),', to: '' }],
   },
   {
     name: 'last-host-keeps-group',

@@ -23,6 +23,7 @@ import { checkRetirementsExpire } from './retention.ts';
 interface Definition {
   readonly place: string;
   readonly secret: string;
+  readonly form: (secret: string) => object;
 }
 
 interface Service {
@@ -47,7 +48,18 @@ interface Site {
 
 const groups = ['shop-web', 'shop-batch'];
 const places = [...groups, 'acme/shop@main', 'acme/shop@next'];
+/** The places that a definition can have. */
+const placements = [...places, groups.join('+')];
+const covers = (placement: string | undefined, place: string): boolean =>
+  placement?.split('+').includes(place) === true;
 const secrets = ['shop-kv/a', 'shop-kv/b'];
+/** The ways in which a definition lets its service read a secret. */
+const forms: readonly Definition['form'][] = [
+  (secret) => ({ env: { API: secret } }),
+  (secret) => ({ env_from: [secret], require: ['value'] }),
+  (secret) => ({ env: { URL: { from: secret, template: '{{value}}' } } }),
+  (secret) => ({ allow: { [secret]: ['read'] } }),
+];
 const recordPath = 'sys/service-owners/shop';
 
 export const workload: Workload = {
@@ -71,7 +83,8 @@ export const workload: Workload = {
     );
     const allowed = new Register<readonly string[]>(world, places);
     const site: Site = { world, services, allowed, signJob, logInMember, hosts: [], removed: [], tokens: [] };
-    for (const service of services) await declare(site, service, { place: 'shop-web', secret: 'shop-kv/a' });
+    for (const service of services)
+      await declare(site, service, { place: 'shop-web', secret: 'shop-kv/a', form: choices.pick(forms) });
     return {
       operations: { ...manageServices(site), ...runServices(site) },
       check: async () => {
@@ -80,6 +93,7 @@ export const workload: Workload = {
       finish: async () => {
         await remove(recordPath);
         await checkRestriction(site);
+        await checkAddedGroup(site);
         if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
         await Promise.all(services.map(({ name }) => remove(`sys/services/${name}`)));
         await removeHosts(world, groups);
@@ -98,8 +112,8 @@ function manageServices(site: Site): Operations {
   return {
     declare: (random) => {
       const service = random.pick(services);
-      const place = random.pick([service.place, ...groups, ...places]);
-      return declare(site, service, { place, secret: random.pick(secrets) });
+      const place = random.pick([service.place, ...groups, ...placements]);
+      return declare(site, service, { place, secret: random.pick(secrets), form: random.pick(forms) });
     },
     delete: async (random) => {
       const service = random.pick(services);
@@ -111,7 +125,8 @@ function manageServices(site: Site): Operations {
         if (world.rollbacks.some(({ endMs }) => endMs >= found.sentMs)) throw new RequestFailure('a rollback ran');
         return response;
       });
-      if (random.chance(0.7)) await declare(site, service, { place: service.place, secret: random.pick(secrets) });
+      if (random.chance(0.7))
+        await declare(site, service, { place: service.place, secret: random.pick(secrets), form: random.pick(forms) });
     },
     limitPlaces: (random) => {
       if (random.chance(0.4)) return allowed.write(places, () => call('delete', recordPath));
@@ -146,7 +161,7 @@ function runServices(site: Site): Operations {
   return {
     start: (random) => {
       const service = random.pick(services);
-      return start(random, service, service.place);
+      return start(random, service, random.pick(service.place.split('+')));
     },
     startAnywhere: (random) => start(random, random.pick(services), random.pick(places)),
     use: async (random) => {
@@ -158,10 +173,11 @@ function runServices(site: Site): Operations {
       );
       const { data } = await world.write<{ certificate: string }>(
         `shop-ca/issue/${role}`,
-        { common_name, alt_names },
+        { common_name, alt_names, ttl: random.pick(['1h', '9000h']) },
         { token },
       );
-      const { subjectAltName } = new X509Certificate(data.certificate);
+      const { subjectAltName, validFrom, validTo } = new X509Certificate(data.certificate);
+      if (Date.parse(validTo) - Date.parse(validFrom) > 4 * dayMs) world.fail('service-exceeds/lifetime', validTo);
       if (subjectAltName !== `DNS:${service.name}.example.com`)
         world.fail('service-exceeds/names', `${service.name}: ${subjectAltName}`);
     },
@@ -169,16 +185,17 @@ function runServices(site: Site): Operations {
 }
 
 async function declare({ world, allowed, logInMember }: Site, service: Service, definition: Definition): Promise<void> {
-  const [{ name }, { place, secret }, { client_token: token }] = [service, definition, await logInMember()];
+  const [{ name }, { place, secret, form }, { client_token: token }] = [service, definition, await logInMember()];
   const files = { 'tls.pem': { from: 'shop-ca/issue/web', common_name: `${name}.example.com`, format: 'pem' } };
-  const body = { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs'), env: { API: secret }, files };
+  const body = { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs'), ...form(secret), files };
   const response = await world.revoke(
     nameMove(world, name, place),
     { kind: 'service-move', survivesRestore: true },
     () => service.definition.write(definition, () => world.call('write', `sys/services/${name}`, body, { token })),
   );
   service.place = place;
-  if (!allowed.listPossible(response).flat().includes(place)) world.fail('service-exceeds/owner-record', place);
+  if (!allowed.listPossible(response).some((record) => place.split('+').every((one) => record.includes(one))))
+    world.fail('service-exceeds/owner-record', place);
 }
 
 /** Returns the source that a move revokes. A rollback can move a service without a revocation, so it changes the source. */
@@ -205,9 +222,12 @@ async function findHost(site: Site, group: string): Promise<Host> {
 
 async function logInService(site: Site, service: Service, place: string, isX509: boolean): Promise<string> {
   const [{ world }, { name }] = [site, service];
-  const sources = [name, ...places.filter((other) => other !== place).map((other) => nameMove(world, name, other))];
+  const sources = [
+    name,
+    ...placements.filter((other) => !covers(other, place)).map((other) => nameMove(world, name, other)),
+  ];
   const checkPlace = (response: Response): Response => {
-    if (response.ok && !service.definition.listPossible(response).some((one) => one?.place === place))
+    if (response.ok && !service.definition.listPossible(response).some((one) => covers(one?.place, place)))
       world.fail('service-exceeds/place', `${name} in ${place}`);
     return response;
   };
@@ -248,16 +268,17 @@ async function checkDelivery(site: Site, service: Service): Promise<void> {
   const isStored = (one: Definition | undefined): boolean =>
     one === undefined
       ? !stored.ok
-      : [...one.place.split('@'), one.secret].every((text) => stored.body.includes(`"${text}"`));
+      : [...one.place.split(/[@+]/), one.secret].every((text) => stored.body.includes(`"${text}"`));
   const matches = service.definition.listPossible(stored).filter(isStored);
   if (matches.length === 0) world.fail('lost-write/service', stored.body.toString());
   const [definition] = matches;
   if (definition === undefined) return;
-  await expectSuccess(world, 'service-stops', async () => {
-    const token = await logInService(site, service, definition.place, true);
-    await readSecret(world, service, token, definition.secret);
-    await world.write(`shop-ca/issue/service-${name}`, { common_name: `${name}.example.com` }, { token });
-  });
+  for (const place of definition.place.split('+'))
+    await expectSuccess(world, 'service-stops', async () => {
+      const token = await logInService(site, service, place, true);
+      await readSecret(world, service, token, definition.secret);
+      await world.write(`shop-ca/issue/service-${name}`, { common_name: `${name}.example.com` }, { token });
+    });
 }
 
 /** An administrator's restriction outlasts a team's writes, moves and deletion. */
@@ -272,6 +293,24 @@ async function checkRestriction({ world: { read, write, remove, fail }, logInMem
   await place('shop-web');
   if (!(await read(role)).body.includes('127.0.0.0/8')) fail('service-exceeds/restriction');
   await remove(path);
+}
+
+/** Adding a host group revokes nothing, removing one ends its access, and `allow` grants only what it names. */
+async function checkAddedGroup(site: Site): Promise<void> {
+  const { call, write, remove, fail } = site.world;
+  const service = 'shop-wide';
+  const place = (hosts: readonly string[]): Promise<Response> =>
+    write(`sys/services/${service}`, { owner: 'shop', runs_on: { hosts }, allow: { 'shop-kv/a': ['read'] } });
+  await place(['shop-web']);
+  const { token } = await addHost(site, 'shop-web', 'shop-wide-host');
+  const svid = await mintSvid(site.world, { token, role: 'hosts-shop-web', service, isX509: true });
+  const options = { token: requireOk(await svid.logIn(), 'service login').auth.client_token };
+  await place(groups);
+  if (!(await call('read', 'shop-kv/a', {}, options)).ok) fail('service-stops/added-group');
+  if ((await call('write', 'shop-kv/a', { value: 'a' }, options)).ok) fail('service-exceeds/allow');
+  await place(['shop-batch']);
+  if ((await call('read', 'shop-kv/a', {}, options)).ok || (await svid.logIn()).ok) fail('revoked-works/service-move');
+  await remove(`sys/services/${service}`);
 }
 
 /** Retirements and the certificates of services are deleted without a tidy. Only the CA's certificate stays. */

@@ -14,6 +14,8 @@ export interface RunSessionOptions {
   readonly login: LoginMethod | undefined;
   /** Set if the command can be restarted. Only then can it get the leases of another token. */
   readonly restart: { readonly pollIntervalMs: number } | undefined;
+  /** Set if the command gets the token, which must then stay valid. Called after each login. */
+  readonly onToken: (() => void) | undefined;
   readonly log: (message: string) => void;
   readonly now: () => number;
   readonly onError: (error: BackgroundError) => void;
@@ -41,8 +43,15 @@ export class RunSession {
     this.#client = client;
     this.#options = options;
     this.#token = connection.token === undefined ? undefined : Secret.fromText(connection.token);
-    const onToken = (token: string): void => void (this.#token = Secret.fromText(token));
+    const onToken = (token: string): void => {
+      this.#token = Secret.fromText(token);
+      options.onToken?.();
+    };
     this.#login = login && openSession(client, { connection, login, onError, onToken });
+  }
+
+  get token(): Secret | undefined {
+    return this.#token;
   }
 
   get hasTokenEnded(): boolean {
@@ -67,11 +76,11 @@ export class RunSession {
     };
   }
 
-  /** Starts the renewals and checks if the run still needs its token, which it does for leases and for restarts. */
+  /** Starts the renewals and checks if the run still needs its token, which it does for leases, restarts and the command. */
   async watch(sources: ReadonlyMap<string, Source>): Promise<void> {
     const { connection, restart, onError } = this.#options;
     const token = this.#token;
-    if (token === undefined || (restart === undefined && !hasLease(sources))) return;
+    if (token === undefined || (restart === undefined && !this.#isTokenInUse(sources))) return;
     // A certificate login's token can be renewed only through that login's client.
     const client = { ...this.#client, request: this.#login?.request ?? this.#client.request };
     const login = { method: 'token', token: () => token.revealText() } as const;
@@ -108,6 +117,11 @@ export class RunSession {
 
   get #relogin(): Session | undefined {
     return this.#options.restart && this.#login;
+  }
+
+  /** Reports whether the command has the token or one of its leases. */
+  #isTokenInUse(sources: ReadonlyMap<string, Source>): boolean {
+    return this.#options.onToken !== undefined || [...sources.values()].some(({ leaseId }) => leaseId !== undefined);
   }
 
   /** Warns once a renewal has granted less than the one before. */
@@ -148,7 +162,7 @@ export class RunSession {
   /** The lookup of a source's mount needs a valid token, but takes none of its limited uses. Only a denial needs a second request. */
   async #lookUpToken(sources: ReadonlyMap<string, Source>): Promise<Outcome> {
     const options = { token: this.#token?.revealText() ?? '' };
-    const [path] = sources.keys();
+    const [path = 'sys'] = sources.keys();
     const outcome = await this.#client.request('read', `sys/internal/ui/mounts/${path}`, {}, options);
     if (outcome.kind === 'applied' || isTransientFailure(outcome)) return outcome;
     return await this.#client.request('read', 'auth/token/lookup-self', {}, options);
@@ -172,12 +186,8 @@ export class RunSession {
     const retried = await this.#relogin?.request('read', 'auth/token/lookup-self');
     if (retried?.kind === 'applied' || (retried?.kind === 'refused' && retried.subcode === 'policy')) return undefined;
     // Values without a lease stay valid, and a later login may succeed.
-    if (retried !== undefined && !hasLease(sources)) throw new RequestError(retried);
+    if (retried !== undefined && !this.#isTokenInUse(sources)) throw new RequestError(retried);
     this.#tokenState = 'ended';
     return `the token has expired or was revoked${retried === undefined ? '' : `; ${retried.message}`}`;
   }
-}
-
-function hasLease(sources: ReadonlyMap<string, Source>): boolean {
-  return [...sources.values()].some(({ leaseId }) => leaseId !== undefined);
 }

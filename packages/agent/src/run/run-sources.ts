@@ -62,6 +62,11 @@ export class RunSources {
     return this.#buildVariables(this.#mappings);
   }
 
+  /** Reports whether a variable is a literal of the definition, and so no secret. */
+  isLiteral(variable: string): boolean {
+    return this.#mappings.some(({ kind, name }) => kind === 'value' && name === variable);
+  }
+
   /** Revokes the leases that the result of `buildVariables` does not have. Call it when the command has that result. */
   async revokeReplaced(): Promise<void> {
     const used = listPaths([...this.#mappings, ...this.#wanted]);

@@ -20,6 +20,8 @@ export interface RunOptions {
   /** If set, `connection` must have no token. */
   readonly login: LoginMethod | undefined;
   readonly mappings: readonly Mapping[] | ReadMappings;
+  /** If true, `VAULT_TOKEN` is a variable with the token of the run. */
+  readonly passesToken?: boolean;
   /** The program and its arguments. */
   readonly command: readonly string[];
   /** A secret replaces an inherited variable of the same name. */
@@ -89,6 +91,7 @@ class Run {
     this.#session = new RunSession(this.#client, {
       ...options,
       onError: (error) => (this.#hasEnded && error.action !== 'revoke the token' ? undefined : this.#warn(error)),
+      onToken: options.passesToken === true ? () => this.#restartIfChanged() : undefined,
       onEnd: (reason) => this.#stopForExpiry(reason),
     });
   }
@@ -125,12 +128,12 @@ class Run {
     const { inheritance, restart, log, onValues } = this.#options;
     const { environment, descriptors } = inheritance;
     const command = ignoreSignalsIn(this.#options.command, inheritance);
-    this.#variables = this.#sources.buildVariables();
+    this.#variables = this.#buildVariables();
     for (const [path, source] of this.#sources.byPath)
       if (Object.values(source.revealFields()).every((value) => value === null)) log(`${path} has no fields`);
     restoreOpenFilesLimit(inheritance);
     while (this.#expiry === undefined) {
-      onValues?.([...this.#variables.values()]);
+      onValues?.([...this.#variables].flatMap(([name, value]) => (this.#sources.isLiteral(name) ? [] : value)));
       this.#process = new CommandProcess(
         command,
         { ...environment, ...Object.fromEntries(this.#variables) },
@@ -164,6 +167,14 @@ class Run {
     await this.#session.close();
     this.#requestsCancelled.abort();
     this.#client.close();
+  }
+
+  #buildVariables(): ReadonlyMap<string, string> {
+    const variables = this.#sources.buildVariables();
+    const token = this.#options.passesToken === true ? this.#session.token : undefined;
+    if (token === undefined) return variables;
+    if (variables.has('VAULT_TOKEN')) throw new MappingError('a mapping sets VAULT_TOKEN; remove it, or -keep-token');
+    return new Map([...variables, ['VAULT_TOKEN', token.revealText()]]);
   }
 
   #buildSourceOptions(path: string): SourceOptions {
@@ -221,7 +232,7 @@ class Run {
   #updateVariables(): readonly string[] | undefined {
     const before = this.#variables;
     try {
-      this.#variables = this.#sources.buildVariables();
+      this.#variables = this.#buildVariables();
     } catch (error) {
       if (!(error instanceof MappingError)) throw error;
       this.#options.log(`the command keeps its variables: ${error.message}`);

@@ -10,6 +10,8 @@ export interface ServiceMappingsOptions {
   readonly overrides: readonly Mapping[];
   /** Whether an agent writes the service's files on this machine. */
   readonly hasAgent: boolean;
+  /** Whether the command gets a token, so that it is useful without variables. */
+  readonly keepsToken: boolean;
   readonly log: (message: string) => void;
 }
 
@@ -29,7 +31,7 @@ export function createServiceMappingsReader(service: string, options: ServiceMap
         log(`the service "${service}" has files, which run does not deliver; use the agent or a pod's volume for them`);
       hasNotedFiles ||= fileCount > 0;
       const all = [...mappings.filter((mapping) => !isOverridden(mapping)), ...overrides];
-      if (all.length === 0) throw new MappingError('its definition has no env');
+      if (all.length === 0 && !options.keepsToken) throw new MappingError('its definition has no env');
       return all;
     } catch (cause) {
       if (!(cause instanceof ConfigError || cause instanceof MappingError)) throw cause;

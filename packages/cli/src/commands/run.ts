@@ -84,7 +84,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     )
     .option(
       '--keep-token',
-      "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment",
+      "leave LOCKSTEP_TOKEN, VAULT_TOKEN, BAO_TOKEN and GitLab's ID token in the command's environment; after a login as a service, set VAULT_TOKEN to its token instead",
     )
     .option(
       '--mask',
@@ -114,15 +114,19 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   process.stderr.on('error', () => undefined);
   const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
   const inherited = parseInheritance(terminal.environment, log);
-  const environment = flags.keepToken === true ? inherited.environment : removeTokens(inherited.environment, variables);
+  const keepsToken = flags.keepToken === true;
+  const passesToken = keepsToken && flags.service !== undefined && login !== undefined;
+  const kept = keepsToken ? inherited.environment : removeTokens(inherited.environment, variables);
+  const environment = passesToken ? { ...removeTokens(kept), ...toVaultVariables(settings) } : kept;
   try {
     return await runWithSecrets({
       command: args,
-      mappings: await selectMappings(flags, { hasAgent: agent !== undefined, log }),
+      mappings: await selectMappings(flags, { hasAgent: agent !== undefined, keepsToken, log }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: { ...toConnection(settings), ...(agent && listAgentAddresses(agent)) },
       login,
+      passesToken,
       inheritance: { ...inherited, environment },
       onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,
       log,
@@ -201,6 +205,11 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
     ...(caFile === undefined ? {} : { caFile }),
     ...(cert === undefined || key === undefined ? {} : { certPem: cert, keyPem: key }),
   };
+}
+
+/** An inherited `VAULT_ADDR` may name another server, which must not receive the service's token. */
+function toVaultVariables({ address, namespace, caFile }: ClientSettings): Environment {
+  return { VAULT_ADDR: address, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
 }
 
 function removeTokens(environment: Environment, loginVariables: readonly string[] = []): Environment {

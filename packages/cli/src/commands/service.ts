@@ -17,6 +17,7 @@ import { compareServices, formatComparison, type ServiceReference } from '../ser
 import { formatRollout } from '../services/format-rollout.ts';
 import { formatCheck, formatService, formatServiceList, formatStatus } from '../services/format-services.ts';
 import { checkService, getServicePath, listServices, readService } from '../services/requests.ts';
+import type { SuggestOptions } from '../services/suggest.ts';
 
 /** Builds the `lockstep service` command. `lockstep apply` declares the services. */
 export function buildServiceCommand(connect: SessionFactory): Command {
@@ -33,6 +34,7 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(buildHistoryCommand(connect, 'service', getServicePath))
     .addCommand(rollback(connect))
     .addCommand(compare(connect))
+    .addCommand(suggest(connect))
     .addCommand(confirm(connect))
     .addCommand(remove(connect));
 }
@@ -221,6 +223,22 @@ async function pairServices(
     { api: from, name },
     { api: to, name },
   ]);
+}
+
+function suggest(connect: SessionFactory): Command {
+  return command('suggest', "print a definition from a login role's bindings and recorded uses; changes nothing", [
+    'lockstep service suggest -owner=shop -name=shop-orders auth/kubernetes/role/orders > orders.yaml',
+  ])
+    .argument('<role-path>')
+    .option('--owner <group>', 'the group that owns the service', '<OWNER>')
+    .option('--name <service>', "the service's name (default: the role's)")
+    .option('--since <duration>', 'consider only the uses of this period, such as 30d (default: all)')
+    .action(async (path: string, options: SuggestOptions, self: Command) => {
+      const session = connect(self);
+      const { formatSuggestion, suggestService } = await import('../services/suggest.ts');
+      const suggestion = await suggestService(session.api.forLookup(), path, options);
+      printReport(session, suggestion, formatSuggestion(suggestion));
+    });
 }
 
 function confirm(connect: SessionFactory): Command {

@@ -24,6 +24,7 @@ import { sendToLeader } from '../snapshots/send-to-leader.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileChunks } from '../snapshots/read-file-chunks.ts';
+import { requireConfirmation } from '../confirm.ts';
 
 /**
  * Builds the `lockstep snapshot` command, which saves, verifies and restores encrypted snapshots of the cluster state.
@@ -182,6 +183,7 @@ interface RestoreOptions extends S3BucketOptions {
   readonly config?: string;
   readonly dryRun?: boolean;
   readonly overwrite?: boolean;
+  readonly yes?: boolean;
 }
 
 function restore(connect: SessionFactory): Command {
@@ -210,7 +212,8 @@ function restore(connect: SessionFactory): Command {
       'with --path: decrypt the snapshot with the seals in this cluster file or node configuration instead of key shares',
     )
     .option('--dry-run', 'with --path: only show what would be written')
-    .option('--overwrite', 'with --path: replace unversioned values that have changed');
+    .option('--overwrite', 'with --path: replace unversioned values that have changed')
+    .option('--yes', 'on a terminal: do not ask before replacing the whole state');
   return addS3BucketOptions(cmd).action(async (location: string, options: RestoreOptions, self: Command) => {
     const session = (options.path === undefined ? connectToRootNamespace(connect) : connect)(self);
     const { terminal } = session;
@@ -223,6 +226,11 @@ function restore(connect: SessionFactory): Command {
         return await restoreSelectedPaths(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((input) => input !== undefined))
         throw createLocalError('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
+      if (terminal.isInteractive === true && options.yes !== true)
+        await requireConfirmation(
+          terminal,
+          `replace the cluster's whole state with ${location}, and lose all later writes`,
+        );
       await restoreFull(session, { file, bytes: Number(bytes) }, options);
     });
   });

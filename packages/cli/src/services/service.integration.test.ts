@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
 import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
 import {
   createTeam,
   job,
+  jobClaims,
   logInAsJob,
+  logInWithJwt,
   manageServices,
   prepareNamespace,
   rule,
@@ -353,4 +355,49 @@ test('write, patch, tune and move name a service that has not run yet, and do no
       code: 0,
       err: '',
     });
+});
+
+test("suggests a definition that gives a role's job what it has used", async () => {
+  const admin = await root.createTenant('migrated');
+  await createShop(admin);
+  await admin.write('sys/mounts/transit', { type: 'transit' });
+  await admin.write('transit/keys/shop');
+  await admin.write('sys/policies/acl/shop', { policy: policy + rule('transit/*', 'update list') });
+  await admin.write('auth/jwt/role/old', {
+    role_type: 'jwt',
+    user_claim: 'sub',
+    bound_audiences: 'lockstep',
+    bound_claims: jobClaims,
+    token_policies: 'shop',
+  });
+  const work = async (session: Session): Promise<void> => {
+    expect(await session.read('data.data.key', 'secret/data/shop/orders')).toBe('hunter2');
+    await session.write('transit/encrypt/shop', { plaintext: 'YQ==' });
+  };
+  const old = await logInWithJwt(admin, 'old', jobClaims);
+  await work(old);
+  await old.send('LIST', 'transit/keys');
+  await old.write('pki/issue/web', { common_name: 'a.example.com' });
+  const { out } = await lockstep('service suggest -namespace=migrated -owner=shop auth/jwt/role/old', admin);
+  expect(out).toMatch(/^# The definition lacks list on .*\n# Edit .*common_name[^]*ORDERS: secret\/shop\/orders/m);
+  writeFileSync(`${home}/old.yaml`, out.replace('<NAME>', 'a.example.com'));
+  expect(await lockstep(`apply -namespace=migrated -f ${home}/old.yaml`, admin)).toMatchObject({ code: 0 });
+  await work(await logInAsJob(admin, 'old'));
+});
+
+test.each([
+  ['require:', '- KEY', 'require.0 is KEY, which no entry'],
+  ['env_from:', '- secret/bank/a', 'env_from.0 needs "read"'],
+  ['allow:', 'secret/data/shop/a.b: [update]', 'allow.secret/data/shop/a.b needs "update"'],
+  ['env:', 'PATH: { value: a }', 'env.PATH is a reserved variable'],
+])('names the service, the line and the rule of an error below %s', async (key, entry, reason) => {
+  writeFileSync(
+    `${home}/bad.yaml`,
+    `services:\n shop-bad:\n  owner: shop\n  runs_on: { hosts: web }\n  ${key}\n   ${entry}\n`,
+  );
+  for (const command of ['plan', 'apply']) {
+    const { code, out, err } = await lockstep(`${command} -f ${home}/bad.yaml`, root);
+    expect(code).not.toBe(0);
+    for (const text of ['bad.yaml:6', `service "shop-bad": ${reason}`]) expect(out + err).toContain(text);
+  }
 });

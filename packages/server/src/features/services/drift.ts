@@ -10,7 +10,7 @@ import { type CertificateNeed, type Need, resolveNeeds } from '@lockstep/service
 import { getServicePath } from '@lockstep/service/names';
 import { restrictObject } from '@lockstep/service/object-edits';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
-import { getNamedRolePath, listCertificateNames, narrowPkiRole } from '@lockstep/service/pki-role';
+import { getNamedRolePath, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedReference } from '../../apply/services/facts.generated.ts';
@@ -119,8 +119,10 @@ async function findEditedObjects(
       found.push({ kind: 'derived', subject: object.path, message: `it ${problem}` });
     const stored = await requests.read(object.path);
     const old = findOwned(requests, object, owned);
+    // An earlier release copied PKI roles with a longer max_ttl, which is outdated and not an edit.
+    const wanted = old && object.kind === 'pki-role' ? { ...object, data: JSON.parse(old.copyJson) } : object;
     const fields =
-      stored && old ? listEditedFields(restrictObject(object, findStoredEdits(old, stored).restrictions), stored) : [];
+      stored && old ? listEditedFields(restrictObject(wanted, findStoredEdits(old, stored).restrictions), stored) : [];
     if (stored === undefined) report('is missing');
     else if (old === undefined) report('was created by hand, and must be deleted first');
     else if (fields.length > 0) report(`differs from the definition in ${fields.join(', ')}`);
@@ -140,7 +142,7 @@ function findRoleDrift(
   const path = getNamedRolePath(need);
   const [named, copy] = [environment.readObject(path), readCopy(requests, service, need)];
   if (named === undefined || copy === undefined) return [];
-  const fields = listEditedFields({ kind: 'pki-role', data: narrowPkiRole(named, listCertificateNames(need)) }, copy);
+  const fields = listEditedFields({ kind: 'pki-role', data: narrowPkiRole(named, need) }, copy);
   return fields.length === 0 ? [] : report(`${path} has changed in ${fields.join(', ')} since the service copied it`);
 }
 

@@ -35,6 +35,7 @@ import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } 
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 import { createMountFinder } from '../../request/mount-finder.ts';
 import { listKvRequirements } from '@lockstep/service/required-fields';
+import { findRequestViolation } from './allowed-requests.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -162,7 +163,11 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   requireAllowedPlace(runtime, call, service);
   requireCallerHasNeeds(runtime, call, service, needs);
   for (const need of needs) {
-    const rule = need.kind === 'certificate' ? findNameViolation(runtime, scope, need) : undefined;
+    if (need.kind !== 'certificate' && need.kind !== 'allowed') continue;
+    const rule =
+      need.kind === 'certificate'
+        ? findNameViolation(runtime, scope, need)
+        : findRequestViolation(runtime, scope, need);
     if (rule !== undefined) throw new ServiceError(name, need.keyPath, rule);
   }
   const environment = await loadEnvironment(requests, needs);

@@ -17,6 +17,7 @@ export function createTypedResponseMapper(
   const jsonFields = output.fields
     .filter(({ name }) => name.endsWith(jsonSuffix))
     .map(({ name }) => name.slice(0, -jsonSuffix.length));
+  const maps = new Set(output.fields.flatMap(({ name, fieldKind }) => (fieldKind === 'map' ? name : [])));
   return (response) => {
     if (response.kind === 'flat') return response.body;
     const { data, auth, warnings, raw, lease, wrapped } = response.reply;
@@ -24,6 +25,9 @@ export function createTypedResponseMapper(
     for (const field of jsonFields) {
       const value = fields[field];
       delete fields[field];
+      // A map of strings that preceded the JSON field keeps the entries that it can hold.
+      if (maps.has(field))
+        fields[field] = Object.fromEntries(Object.entries(value ?? {}).filter(([, one]) => typeof one === 'string'));
       if (value !== undefined && value !== null) fields[field + jsonSuffix] = encodeJson(value);
     }
     if (auth !== undefined) fields['auth'] = formatAuth(auth);

@@ -81,6 +81,7 @@ function parseJsonFields(fields: { [name: string]: unknown }): RequestFields {
   let result: RequestFields = { data: fields };
   for (const jsonName of Object.keys(fields).filter((name) => name.endsWith(jsonSuffix))) {
     const name = jsonName.slice(0, -jsonSuffix.length);
+    if (name in fields) throw fieldError(jsonName, `cannot be combined with ${name}`);
     const { data, readExactData } = parseJsonField(jsonName, fields[jsonName]);
     delete fields[jsonName];
     fields[name] = data;

@@ -10,7 +10,7 @@ import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { createLink, derivePrincipal, parsePrincipal, prependLinks } from '@lockstep/contract/provenance';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import { getHostGroupRoleName, serviceAliasPrefix, serviceRolePrefix } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
@@ -64,7 +64,12 @@ export function confineServiceLogin(
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
   // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
   const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
-  if ((hasMoved || isFromPredecessor(call, presented, service)) && !isFromHostGroup(runtime, call, grant, place))
+  const aliases = listMinterAliases(runtime, call, grant);
+  const prefixes = listPlaceGroups(place).map((group) => formatMetadataAlias(getHostGroupRoleName(group), ''));
+  const isFromPlace = aliases.some((name) => prefixes.some((prefix) => name.startsWith(prefix)));
+  // A restore that undoes the addition of a group leaves no retirement.
+  const isFromHost = aliases.some((name) => name.startsWith(getHostGroupRoleName('')));
+  if (!isFromPlace && (hasMoved || isFromHost || isFromPredecessor(call, presented, service)))
     refuse('the service has moved, and no host of its current group minted the SVID');
   return { grant, subjectFacts: [] };
 }
@@ -161,11 +166,8 @@ function hasOwnEnforcement(runtime: Reader, call: Call, entityId: string): boole
   return count(readIdentity(runtime, scope, entityId)) > count(undefined);
 }
 
-function isFromHostGroup(runtime: Reader, call: Call, { provenance = [] }: LoginGrant, place: ServicePlace): boolean {
+function listMinterAliases(runtime: Reader, call: Call, { provenance = [] }: LoginGrant): readonly string[] {
   const state = ignoreConflicts(runtime.state(getCallScope(call).mounts.identity), 'a host never changes its group');
   const minter = readEntity(state, toLinkedEntities(provenance).at(-1)?.entityId ?? '');
-  const prefixes = listPlaceGroups(place).map((group) => formatMetadataAlias(getHostGroupRoleName(group), ''));
-  return (
-    minter?.aliasIds.some((id) => prefixes.some((prefix) => readAlias(state, id)?.name.startsWith(prefix))) === true
-  );
+  return minter?.aliasIds.flatMap((id) => readAlias(state, id)?.name ?? []) ?? [];
 }

@@ -30,8 +30,8 @@ export interface ChainTarget {
   readonly role: Grant | undefined;
   /** The entity itself, the one that all logins of the role have, or empty. */
   readonly entityId: string;
-  /** The path of the AppRole whose hosts run the role's service. */
-  readonly hostRole: string | undefined;
+  /** The paths of the AppRoles whose hosts run the role's service. */
+  readonly hostRoles: readonly string[];
   readonly conditions: readonly string[];
   readonly edges: readonly RequestEdge[];
   /** The requests that need no token. */
@@ -56,17 +56,18 @@ export async function readTarget(context: ReportContext, node: AccessNode): Prom
   for (const one of [source?.from ?? [], node].flat())
     for (const { request, ...edge } of await graph.listEdges('to', one, ['can-issue', 'can-redefine']))
       if (request !== undefined) edges.push({ ...edge, request });
-  const [place] = source === undefined ? [] : await graph.listEdges('to', source.from, ['runs']);
+  const places = source === undefined ? [] : await graph.listEdges('to', source.from, ['runs']);
   const entityId =
     node.kind === 'entity' ? node.name : await findLogin(context, role && (source?.from ?? node), 'entity');
-  const hostRole = await findLogin(context, place?.from, 'role');
+  const hostRoles: string[] = [];
+  for (const { from } of places) hostRoles.push((await findLogin(context, from, 'role')) ?? '');
   return {
     node,
     reference,
     role,
     edges: edges.filter(({ request }) => !request.isPublic),
     publicEdges: edges.filter(({ request }) => request.isPublic),
-    hostRole,
+    hostRoles,
     entityId: entityId ?? '',
     conditions: [source?.condition ?? []].flat(),
   };
@@ -94,9 +95,8 @@ export async function takeStep(
   edge: RequestEdge,
   target: ChainTarget,
 ): Promise<{ readonly step: ChainStep; readonly entityId: string } | undefined> {
-  const { role, hostRole, node } = target;
-  const isHost =
-    hostRole !== undefined && sender.role?.path === hostRole && sender.role.mount.namespace === node.scope.id;
+  const { role, hostRoles, node } = target;
+  const isHost = sender.role?.mount.namespace === node.scope.id && hostRoles.includes(sender.role.path);
   const runs = isHost && edge.from.name.includes(`/role/${sender.role?.name}/`);
   const kind = runs ? 'runs' : edge.request.kind;
   const allowed =
@@ -116,7 +116,7 @@ export async function takeStep(
   )
     conditions.push('its own token is a service token without a limit of uses');
   const service =
-    hostRole === undefined || isHost || conditions.length > 0 ? undefined : role?.name.slice(serviceRolePrefix.length);
+    hostRoles.length === 0 || isHost || conditions.length > 0 ? undefined : role?.name.slice(serviceRolePrefix.length);
   if (service !== undefined && findServiceRetirement(context.runtime, node.scope.id, service) !== undefined)
     conditions.push("the service's last move or deletion is more than 32 days old");
   if ([edge.from.scope, node.scope].some((scope) => isLocked(context, scope)))

@@ -51,13 +51,13 @@ export async function hasEnded(context: ReportContext, caller: Caller): Promise<
   const [source] = await graph.listEdges('to', { kind: 'role', scope, name: role.path }, ['logs-in-as']);
   if (source === undefined) return false;
   const isHost = source.from.kind === 'host-group';
-  const group = isHost ? source.from : (await graph.listEdges('to', source.from, ['runs']))[0]?.from;
+  const groups = (isHost ? [source] : await graph.listEdges('to', source.from, ['runs'])).map(({ from }) => from.name);
   const id = isHost ? caller.entityId : listHostIds(caller).at(-1);
-  if (group === undefined || id === undefined) return false;
+  if (groups.length === 0 || id === undefined) return false;
   const logins = await graph.listEdges('to', { kind: 'entity', scope, name: id }, ['logs-in-as']);
   const hosts = logins.filter(({ from }) => from.kind === 'host');
   for (const { from } of hosts)
-    if ((await graph.listEdges('from', from, ['member-of']))[0]?.to.name === group.name) return false;
+    if (groups.includes((await graph.listEdges('from', from, ['member-of']))[0]?.to.name ?? '')) return false;
   // A machine with a secret ID from an operator is not an enrolled host, and still runs the service.
   const entity = readEntity(runtime.state(scope.mounts.identity), id);
   return hosts.length > 0 || entity === undefined || entity.metadata.some(({ key }) => key === 'lockstep_host');

@@ -23,6 +23,7 @@ import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 import { listLostFields } from '@lockstep/engine-kv/required-fields';
+import { findRequestViolation } from '../allowed-requests.ts';
 
 interface NeedContext extends ServiceContext {
   /** The service's. */
@@ -64,7 +65,7 @@ function checkObject(context: NeedContext, call: Call, need: Need): Finding | Pr
         checkCertificates(context, call, need),
       );
     case 'allowed':
-      return pass(`the service may ${need.capability} the path; only a request tests that its object exists`);
+      return checkAllowedRequest(context, need);
     case 'other':
       return checkOtherPath(context, need);
     default:
@@ -175,6 +176,13 @@ async function checkCertificates({ service }: ServiceContext, call: Call, need: 
   return pass(
     `the role allows the names, and its issuer is valid until ${new Date(Math.min(...expiries)).toISOString()}`,
   );
+}
+
+function checkAllowedRequest({ runtime, scope }: ServiceContext, need: Need): Finding {
+  const violation = findRequestViolation(runtime, scope, need);
+  return violation === undefined
+    ? pass(`the service may ${need.capability} the path; only a request tests that its object exists`)
+    : fail(`it ${violation}`, 'change the definition');
 }
 
 function checkOtherPath({ runtime, scope }: ServiceContext, { apiPath }: Need): Finding {

@@ -1,0 +1,56 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { expect, test } from 'vitest';
+import { renderFile } from '../files/render-file.ts';
+import { parseDelivery, parseVariables } from '../service/read-definition.ts';
+import { buildVariables } from './environment.ts';
+
+const secrets: { readonly [path: string]: JsonObject } = {
+  'kv/a': { DB_KEY: 'a', lower: 'a' },
+  'kv/b': { DB_KEY: 'b' },
+  'kv/c': { key: 'c d+@', empty: '' },
+  'kv/evil': { LD_PRELOAD: 'AA==' },
+  'kv/list': { items: Array.from({ length: 1_000 }, () => 'a') },
+};
+const define = (delivery: JsonObject) => ({ version: 1, delivery: { env: {}, files: {}, ...delivery } });
+const build = (delivery: JsonObject): object =>
+  Object.fromEntries(buildVariables(parseVariables(define(delivery)).mappings, (path) => secrets[path] ?? {}));
+
+test.each<[JsonObject, object]>([
+  [
+    { env_from: ['kv/a', 'kv/b'], require: ['lower'] },
+    { DB_KEY: 'b', lower: 'a' },
+  ],
+  [
+    { env_from: ['kv/b'], env: { DB: 'kv/c' } },
+    { DB_KEY: 'c d+@', DB_EMPTY: '' },
+  ],
+  [{ env_from: ['kv/b'], env: { DB_KEY: { value: '' } } }, { DB_KEY: '' }],
+  [
+    { env: { U: { sources: { x: 'kv/a', y: { from: 'kv/c' } }, template: '{{x.lower}}:{{y.key|url_encode}}' } } },
+    { U: 'a:c%20d%2B%40' },
+  ],
+])('builds the variables of %j', (delivery, expected) => expect(build(delivery)).toEqual(expected));
+
+test.each<[JsonObject, string]>([
+  [{ env_from: ['kv/evil'] }, 'LD_PRELOAD, which is reserved'],
+  [{ env_from: ['kv/a'], require: ['KEY'] }, 'KEY is missing or empty; set it in kv/a'],
+  [{ env: { A: 'kv/c' }, require: ['A_EMPTY'] }, 'A_EMPTY is missing or empty'],
+  [{ env: { U: { from: 'kv/a', template: '{{key}}' } } }, 'key is missing'],
+  [{ env: { U: { from: 'kv/evil', template: '{{LD_PRELOAD|base64_decode}}' } } }, 'without NUL'],
+])('refuses the variables of %j', (delivery, reason) => expect(() => build(delivery)).toThrow(reason));
+
+test('limits the work of all templates together', () => {
+  const variable = { from: 'kv/list', template: '{% for item in items %}{{item}}{% endfor %}' };
+  const repeat = (length: number) =>
+    build({ env: Object.fromEntries(Array.from({ length }, (_, at) => [`V${at}`, variable])) });
+  expect(repeat(1)).toHaveProperty('V0');
+  expect(() => repeat(48)).toThrow('steps');
+});
+
+test("reads a path once, and applies a requirement to its prefix's file", () => {
+  const { files } = parseDelivery(
+    define({ env: { A: 'kv/c', U: { from: 'kv/c', template: 'u' } }, require: ['A_KEY'] }),
+  );
+  expect(files).toMatchObject(['a.env', 'env'].map((name) => ({ name, sources: [{ path: 'kv/c' }] })));
+  for (const { format } of files) expect(() => renderFile(format, [{ kye: 'c' }])).toThrow('A_KEY is missing');
+});

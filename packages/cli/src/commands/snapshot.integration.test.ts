@@ -1,0 +1,26 @@
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { expect, onTestFinished, test } from 'vitest';
+import { createTerminal, runCli } from '../run-cli.fixture.ts';
+
+const home = createTemporaryFolder('lockstep-snapshot-').path;
+
+test('asks on a terminal before it restores the whole state', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const terminal = createTerminal(home, { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken });
+  await runCli(`snapshot save ${home}/saved`, terminal);
+  for (const [command, answer, expected] of [
+    ['restore', 'no', [1, 200]],
+    ['restore', 'yes', [0, 404]],
+    ['restore -yes', 'no', [0, 404]],
+  ] as const) {
+    await node.data('POST', 'cubbyhole/later', { a: 'b' });
+    const { code } = await runCli(`snapshot ${command} ${home}/saved`, {
+      ...terminal,
+      isInteractive: true,
+      prompt: async () => answer,
+    });
+    expect([code, (await node.call('GET', 'cubbyhole/later')).status]).toEqual(expected);
+  }
+});
