@@ -2,7 +2,8 @@ import { type EdgeRequest, type EngineEdges, unknownCaSigner } from '@lockstep/c
 import type { Call, Route } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listKeyIdentifiers } from '@lockstep/x509/key-identifiers';
-import { findIssuerById } from './issuers/load-issuer.ts';
+import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
+import { findIssuerById, type ParsedIssuer } from './issuers/load-issuer.ts';
 import { issuerPrefix } from './keys.ts';
 import { getAcmeConfig } from './acme/acme-config.ts';
 import { accountPrefix } from './acme/keys.ts';
@@ -31,7 +32,7 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
         // Anyone can import the certificate of a CA.
         if (issuer === undefined || issuer.record.keyId === '') continue;
         for (const { der } of issuer.chain) for (const id of listKeyIdentifiers(der)) signers.add(id);
-        if (!issuer.chain.some(({ isRoot }) => isRoot)) signers.add(unknownCaSigner);
+        if (!hasProvenRoot(issuer)) signers.add(unknownCaSigner);
       }
       return [
         {
@@ -41,6 +42,14 @@ export function declareEdges(routes: readonly Pick<Route<never>, 'path' | 'issue
       ];
     },
   };
+}
+
+/** Reports whether an issuer or its parent is self-signed. Whoever can edit or import issuers chooses the rest of the chain. */
+function hasProvenRoot({ certificate, chain }: ParsedIssuer): boolean {
+  const roots = chain.filter(({ isRoot }) => isRoot).map(({ der }) => parseCertificate(der, 'issuer'));
+  return [certificate, ...roots].some(
+    (root) => isIssuedBy(certificate, root) && (root === certificate || isIssuedBy(root, root)),
+  );
 }
 
 /** Under `new-account-required`, an earlier account without a binding can still order certificates. */

@@ -79,7 +79,10 @@ export async function explainOutsideTrust(search: ItemSearch, found: FoundItems)
     const home = kind === 'entity' ? findScope(runtime, NamespaceId(namespace)) : undefined;
     return home === undefined || isWithin(home, scope.id);
   });
-  const mayHaveDeletedKeys = found.hasUsedDeletedMount || (await hasDeletedKey(search));
+  const mayHaveDeletedKeys =
+    found.hasUsedDeletedMount ||
+    (await hasDeletedKey(search)) ||
+    (mayControlIssuer && (await hasDeletedNamespace(search)));
   const presumed = counted.some(({ kind }) => kind !== 'entity') ? 'remote' : 'none';
   const isTrusted =
     (found.hasUsedDeletedMount && hasAcceptingAncestor(runtime, scope)) ||
@@ -105,6 +108,15 @@ async function hasDeletedKey({ runtime, tally, flush }: ItemSearch): Promise<boo
       const pattern = capability === 'delete' ? /^(?:keys?|issuer|root)\b/ : /^restore\b|\/trim$/;
       if (pattern.test(relative)) return true;
     }
+  return false;
+}
+
+/** Reports whether any namespace may have been deleted during the principal's lifetime. Its logins and keys can have been part of a chain. */
+async function hasDeletedNamespace({ runtime, tally }: ItemSearch): Promise<boolean> {
+  const fromMs = tally.containment.createdMs - runtime.time.offsetMs - useResolutionMs;
+  for await (const scope of scanScopes(runtime, rootScope))
+    for await (const { capability, lastMs } of iterateUsesBelow(runtime, scope, 'sys/namespaces/'))
+      if (capability === 'delete' && lastMs > fromMs) return true;
   return false;
 }
 
