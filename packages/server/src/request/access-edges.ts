@@ -56,7 +56,11 @@ export interface AccessEdge {
   readonly accessRule?: { readonly path: string; readonly groupId: string };
   /** The entity of the resulting token, if the request determines it, or that of the host `to`. */
   readonly entityId?: string | undefined;
+  /** The conditional requests for which this edge stands. Many edges share one array, so that a search checks it once. */
+  readonly alternatives?: readonly RequestEdge[];
 }
+
+export type RequestEdge = Omit<AccessEdge, 'to'> & { readonly request: EdgeRequest };
 
 export type Edges = Iterable<AccessEdge> | AsyncIterable<AccessEdge>;
 
@@ -98,7 +102,7 @@ export function buildRequestEdge(
   to: AccessNode,
   prefix = '',
   scope: Scope = to.scope,
-): AccessEdge {
+): AccessEdge & RequestEdge {
   const { kind, path, condition, conditionPath } = relative;
   const request = conditionPath === undefined ? relative : { ...relative, conditionPath: prefix + conditionPath };
   return { kind, from: { kind: 'request', scope, name: prefix + path }, to, condition, request };

@@ -75,8 +75,9 @@ async function* iterateMetadataEdges(
   const { trustSettings = [], metadataSettings = [] } = mount.engine.inventory?.edges ?? {};
   for (const setting of [...trustSettings, ...metadataSettings])
     yield buildRequestEdge({ ...setting, ...request }, to, mount.view.path);
-  for await (const { from, request: issuance } of iterateTrustEdges(context, mount, '', to))
-    yield buildRequestEdge({ ...issuance, ...request, path: from.name }, to, '', from.scope);
+  for await (const edge of iterateTrustEdges(context, mount, '', to))
+    for (const { from, request: issuance } of edge.alternatives ?? [edge])
+      yield buildRequestEdge({ ...issuance, ...request, path: from.name }, to, '', from.scope);
 }
 
 /** Lists the placeholders of a rule in order, without `identity.`. */

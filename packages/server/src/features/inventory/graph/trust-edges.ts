@@ -6,7 +6,13 @@ import { canPatternsOverlap } from '@lockstep/policy/pattern-overlap';
 import { matchesPath, parsePathPattern } from '@lockstep/policy/rule';
 import { getServiceRoleName } from '@lockstep/service/names';
 import { readServiceRecord } from '../../../apply/services/records.ts';
-import { type AccessEdge, type AccessNode, buildRequestEdge, type EdgeContext } from '../../../request/access-edges.ts';
+import {
+  type AccessEdge,
+  type AccessNode,
+  buildRequestEdge,
+  type EdgeContext,
+  type RequestEdge,
+} from '../../../request/access-edges.ts';
 import { createRequesterCall } from '../../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../../request/resolution.ts';
 import { listMountedEngines, resolveMount } from '../../../request/resolve-mount.ts';
@@ -30,6 +36,14 @@ interface IssuerIndex {
   units: number;
 }
 
+interface SharedRequests {
+  readonly alternatives: RequestEdge[];
+  /** The issuers whose edges depend on the login, or need no token. */
+  readonly others: Issuer[];
+}
+
+const sharedRequests = new WeakMap<readonly Issuer[], SharedRequests>();
+const namesCondition = "the login accepts the credential's names";
 const isLiteral = (id: string): boolean => !/[+*]/.test(id);
 
 /** Yields the requests whose credentials may log in to `mount`, with a role or under the name of an alias. */
@@ -44,7 +58,13 @@ export async function* iterateTrustEdges(
   const trust = trusts?.get(isAlias ? mount.view.path : login.path);
   if (trust === undefined || trust.signers.length === 0) return;
   const accepted = isAlias && login.startsWith('spiffe://') ? [login] : trust.spiffeIds;
-  for (const issuer of await findIssuers(context, to.scope, trust)) {
+  const unshared = new Set<Issuer>();
+  for (const issuers of await findIssuers(context, to.scope, trust)) {
+    const { alternatives, others } = await shareRequests(context, issuers, to);
+    if (alternatives[0] !== undefined) yield { ...alternatives[0], to, alternatives };
+    for (const issuer of others) unshared.add(issuer);
+  }
+  for (const issuer of unshared) {
     await context.pace();
     const ids = (await selectIds(context, issuer, accepted))?.filter(
       (id) => !isOtherService(context, issuer.scope, id, { mount: mount.view, name: isAlias ? undefined : login.name }),
@@ -54,11 +74,31 @@ export async function* iterateTrustEdges(
     const criteria = { mountAccessor: mount.view.accessor, name: name ?? '', isGroupAlias: false };
     const entityId = findAliasByName(getScanState(context.runtime, to.scope.mounts.identity), criteria)?.ownerId;
     for (const request of issuer.requests) {
-      const condition =
-        request.condition ?? (name === undefined ? "the login accepts the credential's names" : undefined);
+      const condition = request.condition ?? (name === undefined ? namesCondition : undefined);
       yield { ...buildRequestEdge({ ...request, condition }, to, issuer.mountPath, issuer.scope), entityId };
     }
   }
+}
+
+/** Builds the requests of a signer's issuers once for all logins. Otherwise, each key of a tenant would add edges to each role. */
+async function shareRequests(
+  { pace }: EdgeContext,
+  issuers: readonly Issuer[],
+  to: AccessNode,
+): Promise<SharedRequests> {
+  const cached = sharedRequests.get(issuers);
+  if (cached !== undefined) return cached;
+  const shared: SharedRequests = { alternatives: [], others: [] };
+  for (const issuer of issuers) {
+    await pace();
+    const { spiffeIds, requests, mountPath, scope } = issuer;
+    if (spiffeIds !== undefined || requests.some(({ isPublic }) => isPublic)) shared.others.push(issuer);
+    else
+      for (const { condition = namesCondition, ...request } of requests)
+        shared.alternatives.push(buildRequestEdge({ ...request, condition }, to, mountPath, scope));
+  }
+  sharedRequests.set(issuers, shared);
+  return shared;
 }
 
 /**
@@ -79,19 +119,21 @@ export async function isTrustedElsewhere(
     for (const trust of (await context.readOnce(readTrusts, scope)).values()) {
       await count();
       if (isPresumed?.(trust) === true) return true;
-      for (const issuer of await findIssuers(context, scope, trust)) if (isWithin(issuer.scope, home.id)) return true;
+      for (const issuers of await findIssuers(context, scope, trust))
+        if (issuers.some((issuer) => isWithin(issuer.scope, home.id))) return true;
     }
   }
   return false;
 }
 
-/** Finds the issuers that share a signer with a login. A key with an unknown CA or publisher counts in any namespace. */
-async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<Issuer>> {
-  const select = (indexes: readonly IssuerIndex[], signers: readonly string[]): readonly Issuer[] =>
-    signers.flatMap((id) => indexes.flatMap(({ bySigner }) => bySigner.get(id) ?? []));
+/** Finds the issuers of each signer that a login trusts. A key with an unknown CA or publisher counts in any namespace. */
+async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<readonly Issuer[]>> {
+  const select = (indexes: readonly IssuerIndex[], signers: readonly string[]): readonly Issuer[][] =>
+    signers.flatMap((id) => indexes.map(({ bySigner }) => bySigner.get(id))).filter((one) => one !== undefined);
   const issuers = await listIssuers(context, scope);
   const known = select(issuers, trust.signers);
-  if (!trust.hasRemoteKeys && ![trust, ...known].some(({ hasStaticKeys }) => hasStaticKeys)) return new Set(known);
+  if (!trust.hasRemoteKeys && ![trust, ...known.flat()].some(({ hasStaticKeys }) => hasStaticKeys))
+    return new Set(known);
   const signers = trust.signers.concat(
     trust.hasCa ? unknownCaSigner : [],
     trust.hasRemoteKeys ? publishedKeySigner : [],

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { readGroup } from '@lockstep/auth/identity/read-identity';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
-import type { AccessNode } from '../../../request/access-edges.ts';
+import type { AccessNode, RequestEdge } from '../../../request/access-edges.ts';
 import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
 import { isTrustedElsewhere } from '../graph/trust-edges.ts';
 import {
@@ -19,7 +19,7 @@ import { listRelatives, type ReportContext } from './context.ts';
 import { type Candidate, resolveCandidateAccess } from './holders.ts';
 import { indexedRulesMax, searchedNamespacesMax } from './limits.ts';
 import { PageCollector } from './pages.ts';
-import { listAllowingPolicies, type RequestEdge } from './request-rules.ts';
+import { listAllowingPolicies } from './request-rules.ts';
 import {
   type Access,
   getPolicyKey,
@@ -41,7 +41,9 @@ type EdgesByPolicy = Map<string, TargetedEdge[]>;
 
 interface TargetedEdge {
   readonly edge: RequestEdge;
-  readonly target: ChainTarget;
+  /** The alternatives of an edge share this set. They are conditional, so a search removes each target that it has found. */
+  readonly targets: Set<ChainTarget>;
+  readonly isShared: boolean;
 }
 
 const isCertain = (steps: Steps | undefined): boolean =>
@@ -86,32 +88,45 @@ export async function searchObtainable(
       found.set(target, steps);
       for (const next of actors) queue.push([next, steps]);
       // An administrator can allow itself each request of its namespace.
-      for (const { edge, target: next } of target.node.kind === 'namespace' ? crossing : []) {
+      const { id } = target.node.scope;
+      for (const entry of target.node.kind === 'namespace' ? crossing : []) {
+        const { edge } = entry;
+        await context.pace();
+        if (!isWithin(edge.from.scope, id)) continue;
         await count();
-        const { id } = target.node.scope;
-        if (found.has(next) || !isWithin(edge.from.scope, id) || isWithin(next.node.scope, id)) continue;
-        const step = describeAdministeredStep(context, edge, next);
-        if (step !== undefined) await add(next, [...steps, step], edge.entityId ?? next.entityId);
+        for (const next of iterateTargets(entry, found)) {
+          if (found.has(next) || isWithin(next.node.scope, id)) continue;
+          const step = describeAdministeredStep(context, edge, next);
+          if (step === undefined) break;
+          await count();
+          await add(next, [...steps, step], edge.entityId ?? next.entityId);
+        }
       }
     };
     // The loop also visits the entries that it adds.
     for (const [actor, before] of queue)
-      for await (const { access, edge, target } of iterateRequests(context, index, actor)) {
-        if (isCertain(before) ? isCertain(found.get(target)) : found.has(target)) continue;
-        await count();
-        const taken = await takeStep(
-          context,
-          { access, role: actor.role, entityId: actor.subject.entityId },
-          edge,
-          target,
-        );
-        if (taken === undefined || (found.has(target) && !isCertain([taken.step]))) continue;
-        await add(target, [...before, taken.step], taken.entityId);
-      }
+      for await (const entry of iterateRequests(context, index, actor))
+        for (const target of iterateTargets(entry, found)) {
+          if (isCertain(before) ? isCertain(found.get(target)) : found.has(target)) continue;
+          await count();
+          const sender = { access: entry.access, role: actor.role, entityId: actor.subject.entityId };
+          const taken = await takeStep(context, sender, entry.edge, target);
+          if (taken === undefined) break;
+          if (!found.has(target) || isCertain([taken.step])) await add(target, [...before, taken.step], taken.entityId);
+        }
     for (const entry of queue) await addChildTokens(context, entry, children, count);
   });
   const actors = [...queue.map(([actor]) => actor), ...children.actors];
   return { found, childChains: children.chains.values(), actors, isComplete };
+}
+
+function* iterateTargets(
+  { targets, isShared }: TargetedEdge,
+  found: ReadonlyMap<ChainTarget, Steps>,
+): Generator<ChainTarget> {
+  for (const target of targets)
+    if (isShared && found.has(target)) targets.delete(target);
+    else yield target;
 }
 
 interface ChildTokens {
@@ -183,21 +198,23 @@ async function listActors(
   return choices.map((policies) => ({ subject: { scope, entityId, policies }, role, group }));
 }
 
-/** `crossing` has the edges that lead out of their request's namespace and its descendants. */
+/** `crossing` has the edges that may lead out of their request's namespace and its descendants. */
 async function indexEdges(
   context: ReportContext,
   home: Scope,
   count: () => Promise<void>,
 ): Promise<{ readonly index: ReadonlyMap<NamespaceId, EdgesByPolicy>; readonly crossing: readonly TargetedEdge[] }> {
   const [index, crossing] = [new Map<NamespaceId, EdgesByPolicy>(), new Array<TargetedEdge>()];
+  const shared = new Map<readonly RequestEdge[], Set<ChainTarget>>();
   let size = 0;
   for await (const node of iterateNodes(context, home)) {
     await count();
     const target = await readTarget(context, node);
     if (target === undefined) continue;
-    for (const edge of target.edges) {
-      const entry = { edge, target };
-      if (!isWithin(node.scope, edge.from.scope.id)) crossing.push(entry);
+    for (const entry of iterateNewEdges(target, shared)) {
+      const { edge, isShared } = entry;
+      if (isShared) await count();
+      if (isShared || !isWithin(node.scope, edge.from.scope.id)) crossing.push(entry);
       const byPolicy: EdgesByPolicy = index.get(edge.from.scope.id) ?? new Map();
       index.set(edge.from.scope.id, byPolicy);
       const keys = edge.accessRule ? [edge.accessRule.groupId] : (await listAllowingPolicies(context, edge)).keys();
@@ -209,6 +226,21 @@ async function indexEdges(
     }
   }
   return { index, crossing };
+}
+
+/** Yields the edges of a target. If an earlier target has the same alternatives, it only joins their set in `shared`. */
+function* iterateNewEdges(
+  target: ChainTarget,
+  shared: Map<readonly RequestEdge[], Set<ChainTarget>>,
+): Generator<TargetedEdge> {
+  for (const edge of target.edges) {
+    const [{ alternatives }, targets] = [edge, new Set([target])];
+    if (alternatives === undefined) yield { edge, targets, isShared: false };
+    else if (shared.get(alternatives)?.add(target) === undefined) {
+      shared.set(alternatives, targets);
+      for (const one of alternatives) yield { edge: one, targets, isShared: true };
+    }
+  }
 }
 
 /** Omits the entities without policies, because they add nothing to a role. */

@@ -4,7 +4,7 @@ import type { ChainStep, ObjectReference } from '@lockstep/contract/access-repor
 import { LockstepError } from '@lockstep/contract/errors';
 import { getStringArrayField } from '@lockstep/contract/json';
 import { serviceRolePrefix } from '@lockstep/service/names';
-import type { AccessNode, EdgeContext } from '../../../request/access-edges.ts';
+import type { AccessNode, EdgeContext, RequestEdge } from '../../../request/access-edges.ts';
 import { readIdentity } from '../../../request/authenticate.ts';
 import { readMfaConstraints } from '../../../request/login/mfa-constraints.ts';
 import { findServiceRetirement } from '../../../request/service-links.ts';
@@ -14,7 +14,7 @@ import { isEntityContained } from '../holder.ts';
 import type { ReportContext } from './context.ts';
 import { chainChecksMax, chainSearchMsMax } from './limits.ts';
 import { referToEntity, referToGroup, referToPolicy, referToRole } from './references.ts';
-import { type AllowedRequest, findAllowedRequest, type RequestEdge } from './request-rules.ts';
+import { type AllowedRequest, findAllowedRequest } from './request-rules.ts';
 import { type Access, readRoles, resolveAccess, type Subject } from './subjects.ts';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts } from '@lockstep/storage/mounts';

@@ -6,7 +6,7 @@ import type {
   ObjectReference,
   PathReport,
 } from '@lockstep/contract/access-reports';
-import { type AccessNode, getNodeKey } from '../../../request/access-edges.ts';
+import { type AccessNode, getNodeKey, type RequestEdge } from '../../../request/access-edges.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import {
   type ChainTarget,
@@ -20,7 +20,7 @@ import {
 import { listLineage, type ReportContext } from './context.ts';
 import { type Candidate, resolveHolder } from './holders.ts';
 import { PageCollector } from './pages.ts';
-import { findAllowedRequest, listSenders, type RequestEdge } from './request-rules.ts';
+import { findAllowedRequest, listSenders } from './request-rules.ts';
 import { type Access, listRolePolicies, resolveAccess } from './subjects.ts';
 
 /** A principal that has capabilities on the path, by its own policies or after `steps`. */
@@ -145,6 +145,8 @@ class ChainSearch {
   readonly #reached = new Map<Candidate, boolean>();
   /** The conditional requests that have been searched. */
   readonly #searched = new Set<string>();
+  /** The IDs of the namespaces for whose goals each list of alternatives has been searched. */
+  readonly #shared = new Map<readonly RequestEdge[], Set<string>>();
 
   constructor(
     context: ReportContext,
@@ -191,7 +193,8 @@ class ChainSearch {
     if (target === undefined) return;
     for (const { from } of target.publicEdges) context.graph.unknownPaths.push(from);
     if (goal.node.kind === 'entity') await this.#addRoles(goal, target);
-    for (const edge of target.edges) {
+    for (const edge of this.#iterateEdges(target)) {
+      await context.pace();
       if (edge.from.scope.id !== goal.node.scope.id) this.#addNamespaces(goal, target, edge);
       const isConditional =
         !isCertain(goal) || (edge.condition !== undefined && edge.request.conditionPath === undefined);
@@ -202,6 +205,17 @@ class ChainSearch {
         for (const candidate of senders)
           if (!(isConditional ? this.#reached.has(candidate) : this.#reached.get(candidate)))
             await this.#check(candidate, edge, { goal, target });
+    }
+  }
+
+  *#iterateEdges({ node, edges }: ChainTarget): Generator<RequestEdge> {
+    for (const edge of edges) {
+      const { alternatives } = edge;
+      if (alternatives === undefined) yield edge;
+      else if (this.#shared.get(alternatives)?.has(node.scope.id) !== true) {
+        this.#shared.set(alternatives, (this.#shared.get(alternatives) ?? new Set<string>()).add(node.scope.id));
+        yield* alternatives;
+      }
     }
   }
 

@@ -6,7 +6,7 @@ import { canPatternsOverlap, getTemplateBound } from '@lockstep/policy/pattern-o
 import { getEffectiveCapabilities, listEquivalentPathRules } from '@lockstep/policy/policy-path';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { matchesPath, parsePathPattern, type PathPattern, type Permissions, type Rule } from '@lockstep/policy/rule';
-import type { AccessEdge, EdgeContext } from '../../../request/access-edges.ts';
+import type { EdgeContext, RequestEdge } from '../../../request/access-edges.ts';
 import { findTarget } from '../../../request/nested-requests.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import { findReservingPolicy } from '../../../request/pipeline/3-admit/derived-roles.ts';
@@ -23,8 +23,6 @@ import { listLoginTemplates } from './login-templates.ts';
 import { buildUserIdentity } from './role-templates.ts';
 import type { TemplateRule } from '@lockstep/policy/compile';
 import { listMemberCandidates, listOwnGroupIds } from './access-rules.ts';
-
-export type RequestEdge = AccessEdge & { readonly request: EdgeRequest };
 
 /** A path at which a client may send an edge's request. `*` stands for a name that the client chooses. */
 export interface AllowedRequest {
