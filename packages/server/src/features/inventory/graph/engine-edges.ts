@@ -105,7 +105,8 @@ async function readAliasChoosers({ readOnce }: EdgeContext, scope: Scope): Promi
   );
 }
 
-async function* iterateGroupEdges(context: EdgeContext, to: AccessNode): AsyncGenerator<AccessEdge> {
+/** Yields the requests that can give a group a new direct member. */
+export async function* iterateGroupEdges(context: EdgeContext, to: AccessNode): AsyncGenerator<AccessEdge> {
   const state = getScanState(context.runtime, to.scope.mounts.identity);
   const { name, aliasId = '' } = readGroup(state, to.name) ?? {};
   // The credentials that an auth method accepts name the external groups of their holder.
