@@ -104,6 +104,19 @@ test('remove-unused.md removes only what is unused', async () => {
   expect(await canRead('ordersOnWeb1', 'legacy/ftp')).toBe(false);
 });
 
+test('temporary-access.md grants, ends and reviews access', async () => {
+  let prelude = '';
+  for (const [name, groups] of Object.entries({ ana: ['shop', 'on-call'], lee: ['leads'] })) {
+    const body = { password: 'password' };
+    await node.data('POST', `auth/userpass/users/${name}`, body);
+    const { auth } = JSON.parse((await node.call('POST', `auth/userpass/login/${name}`, { body })).text);
+    for (const group of groups)
+      await node.data('POST', `identity/group/name/${group}`, { member_entity_ids: [auth.entity_id] });
+    prelude += `${name}=${auth.client_token}\n`;
+  }
+  expect(await runGuide('temporary-access.md', prelude)).toMatch(/^State: active until .* \(emergency\)$/m);
+});
+
 test('change-a-policy.md names the denied workloads in the dry run, the plan and the apply', async () => {
   const output = await runGuide('change-a-policy.md');
   expect(output.match(/ web-2 .* read secret\/orders\/stripe .* denied$/gm)).toHaveLength(3);

@@ -249,3 +249,28 @@ describe('a plan', () => {
     },
   );
 });
+
+test('a cluster file manages an access rule, and ignores its temporary members', async () => {
+  const rule = { requesters: ['shop'], approvers: ['shop'], auth_mount: 'userpass' };
+  const declare = (fields: object): string =>
+    writeClusterFile({
+      identity: { 'groups/production': { members: [] } },
+      objects: { 'sys/access-rules/production': { ...rule, ...fields } },
+    });
+  const file = declare({ emergency: ['shop'], max_ttl: '4h' });
+  await succeed(`apply ${file}`);
+  await node.data('POST', 'auth/userpass/users/ana', { password: 'password' });
+  const { auth } = JSON.parse(await succeed('write -format=json auth/userpass/login/ana password=password'));
+  await node.data('POST', 'identity/group/name/shop', { member_entity_ids: [auth.entity_id] });
+  const ana = withToken(auth.client_token);
+  expect(await succeed('access requests', ana)).toMatch(/^production +4h\S* +yes +yes/m);
+  await succeed('access request -emergency -reason=outage production', ana);
+  await succeed(`drift ${file}`);
+  expect((await lockstep('export')).out).toContain('sys/access-rules/production');
+  expect((await lockstep('doctor')).out).toContain('no approver has reviewed it');
+  await succeed(`apply ${declare({ emergency: ['shop'], max_ttl: '2h' })}`);
+  expect(await succeed('access requests', ana)).toMatch(/userpass-ana +production .* active .*NOT REVIEWED.* outage/);
+  expect((await lockstep(`drift ${declare({})}`)).code).toBe(2);
+  await succeed(`apply ${declare({})}`);
+  expect(await succeed('access requests', ana)).toContain('the rule no longer covers the requester');
+});

@@ -1,0 +1,149 @@
+// Invariants: temporary access begins only with another person's approval or an emergency. After its end, which no rollback
+// undoes, neither the membership nor a credential that derives from it works. The leader deletes those credentials.
+import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/contract/access-requests';
+import { startSequence } from '../access-oracle.ts';
+import type { Workload } from '../workload.ts';
+import { allow, anonymous, type Credential, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
+
+const requests = 'sys/access-requests';
+const job = 'auth/staff/role/job';
+const ttlSeconds = 1_200;
+
+interface Person {
+  readonly token: string;
+  readonly entityId: string;
+}
+
+interface AccessGrant {
+  readonly id: string;
+  /** Names the granted group. Both parties are in `NAME-team`, which may request and approve. */
+  readonly name: string;
+  readonly requester: Person;
+  /** The requester, in an emergency. */
+  readonly approver: Person;
+  readonly latestExpiryMs: number;
+  readonly credentials: Pick<Credential, 'kind' | 'use'>[];
+  readonly secretIds: string[];
+  end?: string;
+}
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { call, write, fail } = world;
+    await write('sys/auth/staff', { type: 'approle' });
+    await write(job, { role_id: 'job' });
+    await write('sys/policies/acl/granted', allow(job, `${job}/secret-id`, 'auth/token/create-orphan'));
+    const grants: AccessGrant[] = [];
+    return {
+      operations: {
+        grant: async (random, id) => {
+          const grant = await obtainGrant(world, `granted-${id}`, random.chance(0.3));
+          grants.push(grant);
+          await issueCredentials(world, grant, random.pick(['service', 'batch']));
+        },
+        issue: (random) => issueCredentials(world, pickRecent(random, grants), random.pick(['service', 'batch'])),
+        end: async (random) => {
+          const grant = pickRecent(random, grants);
+          const [cause, end] = random.pick(Object.entries(listEndings(world, grant)));
+          await end();
+          grant.end ??= cause;
+          await checkRefused(world, grant);
+        },
+      },
+      betweenRounds: { expire: () => world.settle(1_000 * ttlSeconds + 2 * minuteMs) },
+      check: async () => {
+        for (const grant of grants.filter((one) => findEnd(world, one) !== undefined)) {
+          await checkRefused(world, grant);
+          for (const secret_id of grant.secretIds.splice(0)) {
+            const isGone = async () => (await call('write', `${job}/secret-id/lookup`, { secret_id })).status !== 200;
+            if (!(await world.eventually(isGone))) fail('access-grant/not-revoked', grant.id);
+          }
+        }
+      },
+      finish: async () => {
+        const { data } = requireOk(await call<AccessRequestList>('list', requests, { limit: 1_000 }));
+        for (const { id } of data.requests.filter((one) => one.needs_review)) await write(`${requests}/${id}/deny`);
+      },
+    };
+  },
+};
+
+async function createPerson({ write }: World, role_id: string): Promise<Person> {
+  await write(`auth/staff/role/${role_id}`, { role_id });
+  const { secret_id } = (await write<{ secret_id: string }>(`auth/staff/role/${role_id}/secret-id`)).data;
+  const { auth } = await write('auth/staff/login', { role_id, secret_id }, anonymous);
+  return { token: auth.client_token, entityId: auth.entity_id };
+}
+
+function writeRule({ write }: World, name: string): Promise<unknown> {
+  const team = `${name}-team`;
+  return write(`sys/access-rules/${name}`, { requesters: team, approvers: team, emergency: team, auth_mount: 'staff' });
+}
+
+async function obtainGrant(world: World, name: string, emergency: boolean): Promise<AccessGrant> {
+  const { call, write } = world;
+  const expect = startSequence(world, ttlSeconds);
+  const [requester, colleague] = await Promise.all([
+    createPerson(world, `${name}-a`),
+    createPerson(world, `${name}-b`),
+  ]);
+  await write(`identity/group/name/${name}-team`, { member_entity_ids: [requester.entityId, colleague.entityId] });
+  await write(`identity/group/name/${name}`, { policies: 'granted' });
+  await writeRule(world, name);
+  const fields = { group: name, reason: 'repair', ttl: ttlSeconds, emergency };
+  const { data } = await write<ReportedAccessRequest>(requests, fields, requester);
+  const use = () => call('read', job, {}, requester);
+  await expect('access-grant/own-approval', false, call('write', `${requests}/${data.id}/approve`, {}, requester));
+  await expect('access-grant/unapproved', emergency, use());
+  if (!emergency)
+    await expect('access-grant/approval', true, call('write', `${requests}/${data.id}/approve`, {}, colleague));
+  await expect('access-grant/active', true, use());
+  return {
+    id: data.id,
+    name,
+    requester,
+    approver: emergency ? requester : colleague,
+    latestExpiryMs: world.cluster.wallMs + 1_000 * ttlSeconds + minuteMs,
+    credentials: [{ kind: 'membership', use }],
+    secretIds: [],
+  };
+}
+
+async function issueCredentials({ call, write, fail }: World, grant: AccessGrant, type: string): Promise<void> {
+  const { requester, credentials } = grant;
+  const { secret_id } = (await write<{ secret_id: string }>(`${job}/secret-id`, {}, requester)).data;
+  const logIn = () => call('write', 'auth/staff/login', { role_id: 'job', secret_id }, anonymous);
+  grant.secretIds.push(secret_id);
+  credentials.push({ kind: 'secret ID', use: logIn });
+  for (const issue of [logIn, () => call('write', 'auth/token/create-orphan', { type }, requester)]) {
+    const { client_token: token, lease_duration: seconds } = requireOk(await issue()).auth;
+    credentials.push({ kind: 'token', use: () => call('read', 'auth/token/lookup-self', {}, { token }) });
+    if (seconds > ttlSeconds) fail('access-grant/outlasted', `${grant.id}: ${seconds}s`);
+  }
+}
+
+/** Two of them undo their cause at once, which must not revive the access. */
+function listEndings(
+  world: World,
+  { id, name, requester, approver }: AccessGrant,
+): Record<string, () => Promise<unknown>> {
+  const { write, remove } = world;
+  const setMembers = (...ids: readonly string[]) =>
+    write(`identity/group/name/${name}-team`, { member_entity_ids: ids });
+  return {
+    end: () => write(`${requests}/${id}/end`, {}, approver),
+    containment: () => write('sys/containment/contain', { principal: approver.entityId }),
+    rule: () => remove(`sys/access-rules/${name}`).then(() => writeRule(world, name)),
+    membership: () => setMembers().then(() => setMembers(requester.entityId)),
+  };
+}
+
+function findEnd({ cluster }: World, grant: AccessGrant): string | undefined {
+  return grant.end ?? (cluster.wallMs > grant.latestExpiryMs ? 'expiry' : undefined);
+}
+
+async function checkRefused(world: World, grant: AccessGrant): Promise<void> {
+  const end = findEnd(world, grant);
+  for (const { kind, use } of grant.credentials)
+    if ((await use()).ok) world.fail(`access-grant/works-after/${end}`, `${kind} of ${grant.id}`);
+}
