@@ -114,7 +114,10 @@ test('temporary-access.md grants, ends and reviews access', async () => {
       await node.data('POST', `identity/group/name/${group}`, { member_entity_ids: [auth.entity_id] });
     prelude += `${name}=${auth.client_token}\n`;
   }
-  expect(await runGuide('temporary-access.md', prelude)).toMatch(/^State: active until .* \(emergency\)$/m);
+  const output = await runGuide('temporary-access.md', prelude);
+  for (const text of ['State: pending', 'access-grant', 'ana ended it', 'no approver has reviewed it'])
+    expect(output).toContain(text);
+  expect(output).toMatch(/^State: active until .* \(emergency\)$/m);
 });
 
 test('change-a-policy.md names the denied workloads in the dry run, the plan and the apply', async () => {

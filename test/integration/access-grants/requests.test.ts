@@ -64,6 +64,15 @@ test('an entity has at most ten open requests, which others cannot see and which
   await request();
 });
 
+test("a new request replaces the oldest of an entity's 100, but no unreviewed emergency", async () => {
+  const { mia, request } = await createTeam(root);
+  const ids: string[] = [];
+  while (ids.length <= 100) ids.push((await decide(mia, await request({ emergency: ids.length === 0 }), 'end')).id);
+  const { keys = [] } = await list(mia);
+  expect(ids.filter((id) => !keys.includes(id))).toEqual([ids[1]]);
+  await decide(root, ids[0] ?? '', 'approve');
+});
+
 test('nobody approves her own request, also not through a derived token or a temporary membership', async () => {
   const { name, mia, lee, request, writeRule } = await createTeam(root);
   await root.ask('sys/policy/enroll', allow('auth/approle/role/*'));
@@ -234,6 +243,17 @@ describe('reports', () => {
     await expect(root.ask(`sys/access/tighten?policy=${name}`)).rejects.toThrow('access rule');
     await root.ask(`sys/access-rules/${name}`, 'DELETE');
     expect(await countUnused()).toBe(2);
+  });
+
+  test('an impact check finds a use under an ended access grant', async () => {
+    const { name, mia, grant, canRead } = await createTeam(root);
+    const id = await grant();
+    await canRead();
+    await decide(mia, id, 'end');
+    const changes = [{ operation: 'delete', path: `sys/policies/acl/${name}` }];
+    expect(await root.ask('sys/access/impact', { changes }, 'data.impacted.items')).toMatchObject([
+      { path: `secret/data/${name}`, outcome: 'denied' },
+    ]);
   });
 
   test('a containment lists what was read under an ended access grant, and what was approved', async () => {

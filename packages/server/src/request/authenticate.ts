@@ -49,7 +49,7 @@ import { type AccessGrant, addGrantedGroups, hasEndedAccessGrant, listAccessGran
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
 /** The paths that change a service. It would keep the access that its author had only for a time. */
-const servicePaths = /^sys\/services\/[^/]+(?:\/confirm|\/rollback)?\/?$/;
+const servicePaths = /^sys\/services\/[^/]+(?:\/confirm)?\/?$/;
 
 /** An authenticated caller: its token and its permissions. */
 export interface Principal extends Permissions {

@@ -5,7 +5,8 @@ import { scanAccessRules } from '../../../request/access-rules.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
 import { type Candidate, readCandidates } from './holders.ts';
-import { type Access, iterateRecords, resolveGroupAccess } from './subjects.ts';
+import { type Access, iterateRecords, resolveGroupAccess, type Subject } from './subjects.ts';
+import { listAccessRequestIds, readAccessRequest } from '@lockstep/auth/identity/access-grants/records';
 
 /** Returns the IDs of a principal's groups, if it belongs to the accessed namespace. Only then can it satisfy an access rule. */
 export function listOwnGroupIds({ scope, grants: [home] }: Access): readonly string[] {
@@ -28,6 +29,15 @@ export async function listMemberCandidates(
   }
   const { all } = await readCandidates(context, scope);
   return all.filter(({ node, baseline }) => baseline === undefined && ids.has(node?.name ?? ''));
+}
+
+/** Returns a subject once for each group that its stored requests have granted. A use does not record its access grant. */
+export function listGrantedVariants({ runtime }: ReportContext, subject: Subject): readonly Subject[] {
+  const { id: namespace, mounts } = subject.scope;
+  const state = runtime.state(mounts.identity);
+  const requests = listAccessRequestIds(state, subject.entityId).flatMap((id) => readAccessRequest(state, id) ?? []);
+  const byGroup = new Map(requests.filter(({ startedMs }) => startedMs > 0).map((one) => [one.groupId, one]));
+  return [...byGroup.values()].map((one) => ({ ...subject, accessGrants: [{ ...one, namespace }] }));
 }
 
 /** Lists the policies of a namespace that someone can gain through an access rule. They are needed even without a use. */

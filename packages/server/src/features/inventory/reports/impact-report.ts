@@ -29,6 +29,7 @@ import type { Effect, Plan, RoleChange } from './plan.ts';
 import { listPoliciesIn } from './policy-uses.ts';
 import { listLogins } from './references.ts';
 import { iterateTokens, listVariants, type Login, resolveAccess, type Subject } from './subjects.ts';
+import { listGrantedVariants } from './access-rules.ts';
 
 /** The state after the changes up to and including `step`. */
 interface Stage extends PermissionSource {
@@ -173,6 +174,7 @@ async function isAffected(context: ReportContext, stage: Stage, caller: Caller):
     if (!isWithin(scope, caller.scope.id)) continue;
     await context.pace();
     for (const subject of listVariants(caller)) readPermissionInputs(context, stage, subject, scope);
+    for (const subject of listGrantedVariants(context, caller)) resolveAccess(stage, subject, scope);
   }
   const hasChangedLogin = listLoginKeys(caller).some((key) => logins.has(key) || roleChanges.has(key));
   const hasOtherEntity = findNextEntityId(context, stage, caller) !== caller.entityId;
@@ -221,7 +223,9 @@ function createJudge(
   const current = { ...caller, policies: caller.nextPolicies ?? caller.policies };
   const isSame = (other: Subject): boolean =>
     other.entityId === caller.entityId && other.policies.join() === caller.policies.join();
-  const withTokens = hasTokens ? compare(caller, caller) : undefined;
+  const withTokens = [...(hasTokens ? [caller] : []), ...listGrantedVariants(context, current)].map((one) =>
+    compare(one, one),
+  );
   const afterLogin = (caller.isRoleDeleted ? [] : listNextSubjects(context, stage, current))
     .filter((next) => !isSame(next) || !isSame(current))
     .map((next) => compare(current, next));
@@ -231,7 +235,11 @@ function createJudge(
   const nextOutcome = caller.nextPolicies === undefined ? 'may-be-denied' : 'denied-at-next-login';
   return (use) => {
     if (!hasTokens && caller.isRoleDeleted) return undefined;
-    const now = pickWorst(ofLogin, [...listPathEffects(context, stage, use), withTokens?.(use)], 'denied');
+    const now = pickWorst(
+      ofLogin,
+      [...listPathEffects(context, stage, use), ...withTokens.map((find) => find(use))],
+      'denied',
+    );
     const later = afterLogin.map((find) => find(use));
     return pickWorst(now, later, nextOutcome);
   };
