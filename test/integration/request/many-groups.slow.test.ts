@@ -81,6 +81,14 @@ test('joining or leaving 1,000 groups blocks the event loop for less than half o
     expect(await measureLongestTurnMs(() => logIn('bob', groups))).toBeLessThan(250);
 });
 
+test('a token can have a policy of its own for each of 1,000 groups, as LDAP and GitHub mappings give', async () => {
+  const token_policies = names.slice(0, 1_000).map((_, index) => `app-${index}`);
+  await root.ask('auth/userpass/users/kim', { password: 'pw', token_policies });
+  const kim = await root.obtain('auth/userpass/login/kim', { password: 'pw' });
+  expect(await kim.lookUp('policies')).toHaveLength(1_001);
+  await kim.ask('cubbyhole/note', { text: 'hello' });
+});
+
 test('an ID token names all 300 groups of an entity', async () => {
   const eve = await logIn('eve', []);
   const member_entity_ids = await eve.lookUp('entity_id');

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
-import { displayNameLengthMax, tokenUsesMax } from './limits.ts';
+import { displayNameLengthMax, policiesPerTokenMax, tokenUsesMax } from './limits.ts';
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
 export const createTokenFields = {
@@ -20,6 +20,7 @@ export const createTokenFields = {
     grantsPolicies: 'names',
     description: "Token policies; defaults to the caller's",
     default: [],
+    max: policiesPerTokenMax,
     ifAllBlank: ['default'],
   }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),

@@ -255,7 +255,7 @@ describe('create rejects', () => {
     ).toBe('no refusal');
     expect(
       await store.captureError(store.root, 'write', 'create', { ...bare, policies: policies(policiesPerTokenMax + 1) }),
-    ).toContain('at most 64');
+    ).toContain('at most 1024');
     expect(await store.captureError(store.root, 'write', 'create', { meta: meta(metaKeysMax) })).toBe('no refusal');
     expect(await store.captureError(store.root, 'write', 'create', { meta: meta(metaKeysMax + 1) })).toContain(
       'at most 64 keys',

@@ -8,8 +8,8 @@ export const saltBytes = 32;
 export const tokenLengthMax = 256;
 /** Maximum ancestors per token. Every request checks all of them. */
 export const tokenAncestorsMax = 16;
-/** Maximum policies per token. All of them are loaded to authorize each request. */
-export const policiesPerTokenMax = 64;
+/** Maximum policies per token. All of them are loaded to authorize each request. An LDAP or GitHub login can have one for each group. */
+export const policiesPerTokenMax = 1_024;
 /** Maximum metadata entries per token. Token metadata is copied into every audit record. */
 export const metaKeysMax = 64;
 /** Maximum length of a metadata key, in characters. */
