@@ -11,8 +11,21 @@ const reservedClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce',
 export function validateClaimsTemplate(given: string): string {
   const decoded = Buffer.from(given, 'base64').toString();
   const template = /^[\w+/\s]+(?:=+\s*)?$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
+  rejectQuotedPlaceholders(template);
   if (template !== '') renderClaims(template, { identity: emptyIdentity, nowMs: 0 });
   return template;
+}
+
+/** An empty list or object is valid inside a string, so a trial without an identity does not find these. A time is a number. */
+function rejectQuotedPlaceholders(template: string): void {
+  for (const [, quoted = ''] of template.matchAll(/\{\{[^{}]*\}\}|"((?:[^"\\]|\\.)*)"/gs)) {
+    const [placeholder] = /\{\{\s*identity\.[^{}]*\}\}/.exec(quoted) ?? [];
+    if (placeholder !== undefined)
+      throw fieldError(
+        'template',
+        `has ${placeholder} inside a string; remove the quotes, because it becomes a complete JSON value`,
+      );
+  }
 }
 
 /** Renders a JSON claims template by replacing each `{{…}}` placeholder with a JSON value from the identity. */

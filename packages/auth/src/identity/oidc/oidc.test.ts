@@ -198,3 +198,24 @@ describe('key and role validation', () => {
     await expect(rotations()).rejects.toThrow('within its verification_ttl; try again later');
   });
 });
+
+describe.each([
+  ['oidc/scope/a', {}],
+  ['oidc/role/a', { key: 'default' }],
+])('the template of %s', (path, fields) => {
+  it.each([
+    '{"groups": "{{identity.entity.groups.names}}"}',
+    '{"groups": ["{{ identity.entity.groups.ids }}"]}',
+    '{"a": "\\" {{identity.entity.metadata}}"}',
+    '{"a": "{{identity.entity.aliases.jwt_1.custom_metadata}}"}',
+    '{"email": "{{identity.entity.name}}@example.com"}',
+    btoa('{"groups": "{{identity.entity.groups.names}}"}'),
+  ])('must not be %s', async (template) => {
+    await expect(createHarness().request('write', path, { ...fields, template })).rejects.toThrow('remove the quotes');
+  });
+
+  it('may have a time in a string, and a placeholder between strings', async () => {
+    const template = '{"at": "{{time.now}}", "a": ["\\"", {{identity.entity.name}}, "b"]}';
+    await expect(createHarness().request('write', path, { ...fields, template })).resolves.toBeDefined();
+  });
+});
