@@ -21,6 +21,8 @@ export function useProxy(agent: Agent, address: Address, proxy: URL): void {
       (cause: NodeJS.ErrnoException) => {
         // The origin omits the proxy's password.
         cause.message = `through the proxy ${proxy.origin}: ${cause.message || cause.code}`;
+        // A proxy that refuses connections says nothing about the node.
+        if (cause.code === 'ECONNREFUSED') cause.code = 'ERR_PROXY_TUNNEL';
         callback?.(cause, undefined as never);
       },
     );

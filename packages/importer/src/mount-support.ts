@@ -52,7 +52,7 @@ export async function checkMountSupport(migration: MigrationContext, mount: Moun
     type,
     support: 'blocked',
     is_ready: false,
-    next: `${reason}: replace the mount, or leave it forwarded. While the source Vault serves it, no plugin or AWS mount can be taken over`,
+    next: `${reason}: replace the mount, or leave it forwarded. While the source Vault serves it, take over plugin and AWS mounts with --disable-source-mount`,
   });
   if (type === 'spiffe') return blocked('SPIFFE mounts cannot be imported');
   const pluginClass = path.startsWith('auth/') ? 'auth' : 'secret';

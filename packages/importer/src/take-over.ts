@@ -1,5 +1,5 @@
-// Moves the plugin and AWS mounts. Vault cannot stop one mount's rotations and revocations without revoking its leases, so
-// their copies start only after the whole source Vault has stopped.
+// Moves the plugin and AWS mounts. Only one server may rotate and revoke for a mount, so its copy starts only after the source
+// Vault has stopped, or has disabled the mount.
 import { setTimeout } from 'node:timers/promises';
 import type { HttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { getForwardingPath } from './forward-mounts.ts';
@@ -21,6 +21,7 @@ import { listSourceMounts, listTargetMounts } from './mounts.ts';
 import { enterChildNamespace, listChildNamespaces } from './namespaces.ts';
 import { applyPolicyRenames } from './policy-renames.ts';
 import { openRawMountCopier, type RawMountCopier } from './raw/mount-copier.ts';
+import { describeLastSteps } from './raw/staged-entries.ts';
 import { readMountState } from './records.ts';
 import { ImportReport } from './report.ts';
 import { checkMountRestrictionsPreserved } from './restrictions.ts';
@@ -65,7 +66,55 @@ export async function takeOverMounts(base: MigrationContext, options: TakeOverOp
     options.logProgress(`${paths}: copied; requests are held. Stop all nodes of the source Vault now.`);
     await copyUntilStopped(waiting, readState, signal);
   });
-  for (const one of waiting) await startMount(base.report, one, options.logProgress);
+  for (const one of waiting)
+    await startMount(base.report, one, options.logProgress, `keep the source Vault stopped, and ${manualStep}`);
+}
+
+/**
+ * Takes over one secrets engine from a source Vault that keeps running. Vault revokes the leases of a mount that it disables, so
+ * their records are moved first.
+ */
+export async function takeOverOneMount(
+  migration: MigrationContext,
+  path: string,
+  logProgress: TakeOverOptions['logProgress'],
+): Promise<void> {
+  const [mount] = await listSourceMounts(migration, path);
+  if (mount === undefined)
+    throw new ImportError(
+      'remote',
+      `the source Vault has no mount ${path}`,
+      `If its take-over was interrupted, ${describeLastSteps(path)}`,
+    );
+  const target = (await listTargetMounts(migration)).get(mount.path);
+  const copier = isAwaitingTakeOver(target) ? await openRawMountCopier(migration, mount) : undefined;
+  const staged = copier?.importer.staged;
+  // Disabling an auth method would revoke its tokens, and their leases in all mounts.
+  if (copier === undefined || staged === undefined || mount.path.startsWith('auth/'))
+    throw new ImportError(
+      'remote',
+      `${mount.path} is not a secrets engine that awaits its take-over`,
+      'Import a plugin or AWS mount with --raw first. Move other mounts, and auth plugins, with --switch.',
+    );
+  const state = await readMountState(migration.to, mount.path);
+  const waiting = {
+    migration,
+    namespace: '',
+    mount,
+    copier,
+    isForwarded: state === 'forwarded' || state === 'reverted',
+  };
+  await copyMounts(migration, [waiting], { checksRestrictions: true });
+  await holdDuring(migration, waiting.isForwarded ? [mount.path] : [], async (signal) => {
+    await setTimeout(waitForInFlightWritesMs);
+    await staged.detachLeases();
+    logProgress(`${mount.path}: the source Vault no longer revokes its leases; if this command fails, repeat it`);
+    await copyMounts(migration, [waiting], { checksRestrictions: false });
+    signal.throwIfAborted();
+    await staged.disableSource();
+  });
+  await startMount(migration.report, waiting, logProgress, describeLastSteps(mount.path));
+  await staged.deleteDetachedLeases();
 }
 
 /** A mount that fails must not keep the others from starting, because the source no longer serves them. */
@@ -73,13 +122,14 @@ async function startMount(
   report: ImportReport,
   { migration, namespace, mount }: WaitingMount,
   logProgress: TakeOverOptions['logProgress'],
+  nextStep: string,
 ): Promise<void> {
   const path = `${namespace}${mount.path}`;
   try {
     await migration.to.request('POST', 'sys/import/take-over', { mounts: [mount.path] });
   } catch (error) {
     if (!isRemoteError(error)) throw error;
-    return report.addFinding(path, 'failed', `${error.message}; keep the source Vault stopped, and ${manualStep}`);
+    return report.addFinding(path, 'failed', `${error.message}; ${nextStep}`);
   }
   report.count('mounts taken over', 'moved');
   logProgress(`${path}: taken over`);
@@ -140,7 +190,7 @@ function requireReady({ report }: MigrationContext): void {
   throw new ImportError(
     'remote',
     `not everything could be moved; keep the source Vault running\n\n${report.asText(false)}`,
-    'Resolve the findings and repeat this command. To give up a mount or a restriction, add --accept-loss with its path.',
+    'Resolve the findings and repeat this command. To give up a mount or a restriction, add --accept-loss with its path. To keep the source Vault for other mounts, use --mount with --disable-source-mount.',
   );
 }
 
@@ -190,7 +240,7 @@ async function copyUntilStopped(
     if (performance.now() - runningMs > sourceUnknownTimeoutMs)
       throw new ImportError(
         'remote',
-        'the source Vault does not respond, and may still be running',
+        'the source Vault does not respond, and may still be running behind a tunnel, a proxy or a firewall',
         `If all of its nodes are stopped, ${manualStep}. Otherwise, repeat this command.`,
       );
     if (performance.now() - startMs > sourceStopTimeoutMs)

@@ -108,7 +108,7 @@ test.for(ldapPlugins)("Vault's LDAP engine moves to %s, which revokes Vault's le
   for (const path of ['mounts/nomad', 'auth/okta'])
     await source.call('POST', `sys/${path}`, { type: path.split('/')[1] });
   expect((await runImport('vault --raw --dry-run')).json['mounts']).toMatchObject([
-    { path: 'auth/okta/', support: 'blocked', next: expect.stringMatching(/forwarded.*no plugin or AWS mount/) },
+    { path: 'auth/okta/', support: 'blocked', next: expect.stringMatching(/forwarded.*--disable-source-mount/) },
     { path: 'ldap/', support: 'plugin', is_ready: false, plugin: { name: 'ldap', is_registered: false } },
     { path: 'nomad/', support: 'plugin', plugin: { origin: expect.stringContaining('openbao-plugins') } },
     { path: 'secret/', support: 'built-in', is_ready: true },
@@ -307,4 +307,49 @@ test('a take-over ends if it cannot read a source that still runs', async () => 
   expect(code).toBe(2);
   expect(lines).toContainEqual(expect.stringContaining('the copy of aws/ is out of date'));
   expect(await node.data('GET', 'sys/mounts')).toMatchObject({ 'aws/': { options: { awaits_take_over: 'true' } } });
+});
+
+test.for([
+  ['vault', 'ldap', ''],
+  ['bao', 'directory', 'shop/'],
+] as const)('one mount moves with its leases while %s keeps serving the others', async ([program, type, namespace]) => {
+  const { source, node, runImport } = await startServers(program);
+  const [catalogPath, registration] = [`sys/plugins/catalog/secret/${type}`, describePlugin(ldapPlugins[1])];
+  await node.data('POST', catalogPath, registration);
+  if (namespace !== '') {
+    await source.call('POST', catalogPath, registration);
+    await source.call('POST', 'sys/namespaces/shop', {});
+    await node.data('POST', 'sys/config/namespace-access', { plugins: [type] });
+  } else await source.call('POST', 'sys/auth/okta', { type: 'okta' });
+  await fillLdapMount(source, namespace, type);
+  const leases = [await source.call('GET', `${namespace}ldap/creds/long`)];
+  await node.data('POST', 'sys/forwarding', { address: source.address, token: source.rootToken });
+  await runImport('vault --raw --forward');
+  await runImport('vault --raw');
+  const args = `vault --raw --take-over --mount ldap${namespace && ` --from-namespace ${namespace}`}`;
+  expect(await runImport(args)).toMatchObject({ code: 1, text: expect.stringContaining('--disable-source-mount') });
+
+  // The state after an attempt that was interrupted when it had detached a lease.
+  const readData = async (path: string) => Object((await source.call('GET', path))['data']);
+  const raw = `sys/raw/${namespace && `namespaces/${(await readData('sys/namespaces/shop')).uuid}/`}`;
+  const progress = `${raw}lockstep-take-over/${(await readData(`${namespace}sys/mounts`))['ldap/'].uuid}`;
+  const id = String(leases[0]?.['lease_id']);
+  await source.call('POST', `${progress}/${id.replace('ldap', 'leases')}`, await readData(`${raw}sys/expire/id/${id}`));
+  await source.call('DELETE', `${raw}sys/expire/id/${id}`);
+  leases.push(await source.call('GET', `${namespace}ldap/creds/long`));
+  // A mount that is partly deleted must not replace its copy.
+  await source.call('POST', `${progress}/disabling`, { value: 'true' });
+  expect((await runImport(`${args} --disable-source-mount`)).text).toContain('has begun to disable the mount');
+  await source.call('DELETE', `${progress}/disabling`);
+
+  const result = await runImport(`${args} --disable-source-mount`);
+  expect(result.code, result.text).toBe(0);
+  expect(Object.keys(await readData(`${namespace}sys/mounts`))).not.toContain('ldap/');
+  expect((await readData(`${progress}/?list=true`)).keys).toEqual(['disabling']);
+  await source.call('POST', 'secret/data/late', { data: { a: 'b' } });
+  expect(await node.data('GET', 'secret/data/late')).toMatchObject({ data: { a: 'b' } });
+  leases.push((await node.call('GET', `${namespace}ldap/creds/long`)).body);
+  expect(leases.map(canBind)).toEqual([true, true, true]);
+  await node.data('POST', `${namespace}sys/leases/revoke-prefix/ldap`, { sync: true });
+  expect(leases.map(canBind)).toEqual([false, false, false]);
 });

@@ -12,7 +12,7 @@ import { requireRecords } from '@lockstep/importer/records';
 import { ImportReport } from '@lockstep/importer/report';
 import { switchAllMounts } from '@lockstep/importer/switch-all';
 import { switchOverMount } from '@lockstep/importer/switch-over';
-import { takeOverMounts } from '@lockstep/importer/take-over';
+import { takeOverMounts, takeOverOneMount } from '@lockstep/importer/take-over';
 import { reportUnsupportedPathsInAuditLog } from '@lockstep/importer/used-paths';
 import { type Command, Option } from 'commander';
 import { createApiClient } from '../api.ts';
@@ -52,6 +52,7 @@ interface ImportOptions extends GlobalOptions {
   readonly switch?: boolean;
   readonly all?: boolean;
   readonly takeOver?: boolean;
+  readonly disableSourceMount?: boolean;
   readonly force?: boolean;
   readonly renamePolicy?: readonly string[];
   readonly acceptLoss?: readonly string[];
@@ -115,6 +116,7 @@ function buildVaultCommand(): Command {
       '--take-over',
       'with --raw: wait until you stop the source, then start the plugin and AWS mounts with their leases',
     )
+    .option('--disable-source-mount', 'with --take-over and --mount: delete the mount in a source that keeps running')
     .option('--rename-policy <OLD=NEW...>', "give a source's policy another name here, also in roles and old tokens")
     .option('--force', 'write a policy, role or identity even if it removes your own access')
     .option(
@@ -147,8 +149,10 @@ function singleMount(path: string, previous: string | undefined): string {
 
 function requireCompatibleOptions(options: ImportOptions): void {
   const { switch: switches, all, mount, dryRun, forward, takeOver, raw } = options;
-  if (takeOver === true && (raw !== true || (switches ?? mount ?? dryRun ?? forward) !== undefined))
-    throw createLocalError('--take-over needs --raw, and no --switch, --mount, --forward or --dry-run');
+  if (takeOver === true && (raw !== true || (switches ?? dryRun ?? forward) !== undefined))
+    throw createLocalError('--take-over needs --raw, and no --switch, --forward or --dry-run');
+  if ((takeOver === true && mount !== undefined) !== (options.disableSourceMount === true))
+    throw createLocalError('the take-over of one mount needs all of --take-over, --mount and --disable-source-mount');
   if (switches !== true && all === true) throw createLocalError('--all needs --switch');
   if (switches !== true) return;
   if ((mount === undefined) === (all === undefined) || dryRun === true)
@@ -163,7 +167,9 @@ async function runImport(
 ): Promise<void> {
   const migration = await applyPolicyRenames(base, options.renamePolicy);
   const logProgress = (line: string): void => terminal.printError(`${line}\n`);
-  if (options.takeOver === true) {
+  if (options.takeOver === true && options.mount !== undefined) {
+    await takeOverOneMount(migration, options.mount, logProgress);
+  } else if (options.takeOver === true) {
     await takeOverMounts(migration, {
       isRecursive: options.recursive,
       connect: (address) => openConnectionPool({ ...sourceSettings, address }),

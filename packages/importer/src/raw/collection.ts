@@ -13,6 +13,8 @@ export interface RawMount {
   readonly storage: RawStorage;
   /** The folder of the mount's leases. */
   readonly leases: RawStorage;
+  /** A folder that the source does not use. It has the progress of a take-over that disables the mount. */
+  readonly takeOver: RawStorage;
   readonly from: MigrationClient;
   readonly to: MigrationClient;
   readonly parallel: number;
@@ -26,6 +28,9 @@ export interface RawImporter {
   readonly staged?: {
     readonly read: () => Promise<StagedEntries>;
     readonly write: (migration: MigrationContext, entries: StagedEntries) => Promise<void>;
+    readonly detachLeases: () => Promise<void>;
+    readonly disableSource: () => Promise<void>;
+    readonly deleteDetachedLeases: () => Promise<void>;
   };
   /** Reports conditions that make a switch unsafe. */
   readonly checkSwitch?: (migration: MigrationContext) => Promise<void>;

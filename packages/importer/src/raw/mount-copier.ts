@@ -36,7 +36,11 @@ export async function openRawMountCopier(
   const folder = `${mount.path.startsWith('auth/') ? 'auth' : 'logical'}/${uuid}/`;
   const root = await openNamespaceStorage(raw, migration);
   const [storage, leases] = [root.below(folder), root.below(`sys/expire/id/${mount.path}`)];
-  return new RawMountCopier(mount.path, createImporter({ path: mount.path, storage, leases, from, to, parallel }));
+  const takeOver = root.below(`lockstep-take-over/${uuid}/`);
+  return new RawMountCopier(
+    mount.path,
+    createImporter({ path: mount.path, storage, leases, takeOver, from, to, parallel }),
+  );
 }
 
 /**

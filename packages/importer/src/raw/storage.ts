@@ -12,7 +12,7 @@ export class StorageFormatError extends ResponseError {
   }
 }
 
-/** A read-only view of the source's storage below a prefix. */
+/** The source's storage below a prefix. Only `--disable-source-mount` changes it. */
 export class RawStorage {
   readonly #server: MigrationClient;
   readonly #prefix: string;
@@ -42,6 +42,19 @@ export class RawStorage {
   async readBytes(key: string): Promise<Buffer | undefined> {
     const entry = await this.#server.request('GET', `sys/raw/${this.#prefix}${key}`, undefined, { encoding: 'base64' });
     return entry === undefined ? undefined : Buffer.from(getStringField(entry, 'value'), 'base64');
+  }
+
+  /** Writes an entry and reads it back, because a 404 looks like a success. */
+  async writeBytes(key: string, value: Buffer): Promise<void> {
+    await this.#server.request('POST', `sys/raw/${this.#prefix}${key}`, {
+      value: value.toString('base64'),
+      encoding: 'base64',
+    });
+    if ((await this.readBytes(key))?.equals(value) !== true) throw new ResponseError(404, 'sys/raw is not writable');
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#server.request('DELETE', `sys/raw/${this.#prefix}${key}`);
   }
 
   /** Returns a JSON entry, or undefined if it does not exist. */

@@ -29,7 +29,8 @@ export function createTakeOverRoute(runtime: LogWriter, awaitInstances: Instance
   return createRouteFactory<SystemFact>().reviewed({
     operation: 'write',
     path: 'import/take-over',
-    summary: 'Start imported plugin and AWS mounts with their leases; call it only when the source Vault has stopped',
+    summary:
+      'Start imported plugin and AWS mounts with their leases; call it only when the source Vault no longer runs them',
     needsSudo: true,
     fields: refuseNulls({ mounts: listField({ description: 'Paths of the mounts; all that await it if omitted' }) }),
     handle: async (call, fields) => {
