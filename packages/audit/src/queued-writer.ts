@@ -1,5 +1,6 @@
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
+import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 import { failedDeviceBackoffMs, deviceQueueCharsMax } from './limits.ts';
 
 export interface QueuedWriterOptions {
@@ -94,7 +95,7 @@ export class QueuedWriter implements AuditDeviceWriter {
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {
     this.#backoffUntilMs = this.#nowMs() + failedDeviceBackoffMs;
-    const reason = cause instanceof Error ? cause.message : 'unknown error';
+    const reason = cause instanceof Error ? explainUntrustedCertificate(cause.message, 'ca_cert') : 'unknown error';
     const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${reason}`, { cause });
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;

@@ -168,6 +168,7 @@ export function formatTimeout(ms: number): string {
  * message.
  */
 export function describeNetworkError(error: Error): string {
-  if (error.message !== '') return error.message;
+  // The client has a setting of its own for the CA.
+  if (error.message !== '') return error.message.replace(/;[^;]*--use-system-ca/, '');
   return 'code' in error ? String(error.code) : error.name;
 }

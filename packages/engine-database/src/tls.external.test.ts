@@ -126,7 +126,9 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     await expect(configure('127.0.0.1')).rejects.toThrow(/altnames|does not match|certificate/i);
     const other = untrustedCa?.certificate;
     const caField = name === 'Redis' ? 'ca_cert' : 'tls_ca';
-    await expect(configure('localhost', { [caField]: other })).rejects.toThrow(/certificate/i);
+    await expect(configure('localhost', { [caField]: other })).rejects.toThrow(
+      new RegExp(`certificate[ a-z]*; if the server has a private CA, give its certificate in ${caField}$`),
+    );
     await configure('localhost');
     const { creationStatements } = server;
     await engine.request('write', 'roles/app', { db_name: 'db', creation_statements: creationStatements });

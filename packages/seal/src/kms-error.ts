@@ -1,4 +1,5 @@
 import { SealError, type SealFailureReason } from '@lockstep/contract/seal';
+import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 
 /** Maps an HTTP status to a seal failure category, for responses without a more specific error code. */
 export function classifyHttpStatus(status: number): SealFailureReason {
@@ -14,13 +15,16 @@ export function classifyHttpStatus(status: number): SealFailureReason {
  */
 export function createKmsError(
   kind: SealFailureReason,
-  options: { readonly name: string; readonly error: unknown },
+  options: { readonly name: string; readonly error: unknown; readonly caSetting?: string | undefined },
 ): SealError {
-  const { name, error } = options;
+  const { name, error, caSetting = 'NODE_EXTRA_CA_CERTS' } = options;
   if (kind === 'invalid-response') return new SealError(kind, `seal "${name}" ${descriptions[kind]}`);
   const serviceMessage = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   const detail = serviceMessage.replaceAll(/\s+/g, ' ').slice(0, detailCharsMax);
-  return new SealError(kind, `seal "${name}" ${descriptions[kind]} (${detail})`);
+  return new SealError(
+    kind,
+    `seal "${name}" ${descriptions[kind]} (${explainUntrustedCertificate(detail, caSetting)})`,
+  );
 }
 
 /** Maximum length of a quoted service error, which could otherwise be an entire HTML page. */

@@ -15,6 +15,8 @@ export interface KmsRequest {
   readonly body?: object | string;
   /** PEM CA certificates for verifying the server. Defaults to the system trust store. */
   readonly ca?: string | undefined;
+  /** The setting that an error about an unknown CA names. */
+  readonly caSetting?: string;
   readonly signal: AbortSignal;
 }
 
@@ -23,9 +25,9 @@ export interface KmsRequest {
  * redacted, truncated error text.
  */
 export async function requestJson(options: KmsRequest): Promise<{ readonly [name: string]: unknown }> {
-  const { name } = options;
+  const { name, caSetting } = options;
   const { status, text } = await send(options).catch((error: unknown) => {
-    throw createKmsError('unreachable', { name, error });
+    throw createKmsError('unreachable', { name, error, caSetting });
   });
   if (status < 200 || status > 299)
     throw createKmsError(classifyHttpStatus(status), {

@@ -3,6 +3,7 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { truncateText } from '@lockstep/contract/truncate-text';
+import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { FailoverHostList } from '../connections/host-list.ts';
@@ -99,7 +100,11 @@ export class MysqlSessionPool {
     const number = getErrorNumber(error);
     const rawMessage = error instanceof Error ? error.message : String(error);
     const message = redactStatementSecrets(truncateText(rawMessage, errorMessageLengthMax), context.secrets);
-    if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
+    if (number === undefined)
+      return new LockstepError(
+        'unavailable',
+        `${name} can't be reached: ${explainUntrustedCertificate(message, 'tls_ca')}`,
+      );
     const description = `${name} returned an error: ${message} (error ${number})`;
     if (number === accessDenied) return new LoginRefused(description);
     return new LockstepError(transientErrorNumbers.has(number) ? 'unavailable' : 'failed-precondition', description);

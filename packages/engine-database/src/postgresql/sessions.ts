@@ -3,6 +3,7 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { truncateText } from '@lockstep/contract/truncate-text';
+import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
@@ -107,7 +108,10 @@ export class PostgresqlSessionPool {
       context.secrets,
     );
     if (state === undefined)
-      return new LockstepError('unavailable', `${name} can't be reached: ${message || getErrorCode(error)}`);
+      return new LockstepError(
+        'unavailable',
+        `${name} can't be reached: ${explainUntrustedCertificate(message, 'tls_ca') || getErrorCode(error)}`,
+      );
     const description = `${name} returned an error: ${message} (SQLSTATE ${state})`;
     if (state === invalidPassword) return new LoginRefused(description);
     // Transient SQLSTATE classes: 53 (insufficient resources), 57 (operator intervention) and 58 (system error).

@@ -47,7 +47,7 @@ test.each([
 test.each([
   ['sslmode=disable&channel_binding=require', 'does not offer channel binding'],
   ['require_auth=!scram-sha-256', 'require_auth forbids'],
-  ['sslrootcert=system', 'certificate'],
+  ['sslrootcert=system', /^[^;]*; if the server has a private CA, give its certificate in tls_ca$/],
   ['target_session_attrs=read-write&default_transaction_read_only=on', 'read-only'],
   ['no_such_setting=1', 'unrecognized configuration parameter'],
 ])('does not connect with %s', async (query, message) => {

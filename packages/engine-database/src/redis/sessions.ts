@@ -3,6 +3,7 @@ import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { truncateText } from '@lockstep/contract/truncate-text';
+import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { markUnsent } from '../connections/unsent-error.ts';
@@ -82,7 +83,10 @@ export class RedisSessionPool {
     if (signal.aborted || isTimeout(error)) return new LockstepError('unavailable', `${name} did not answer in time`);
     const message = truncateText(error instanceof Error ? error.message : String(error), errorMessageLengthMax);
     if (!(error instanceof RedisReplyError))
-      return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
+      return new LockstepError(
+        'unavailable',
+        `${name} can't be reached: ${explainUntrustedCertificate(message, 'ca_cert')}`,
+      );
     const description = `${name} returned an error: ${message}`;
     if (/^(WRONGPASS|NOAUTH)/.test(message)) return new LoginRefused(description);
     return new LockstepError(transientErrorPattern.test(message) ? 'unavailable' : 'failed-precondition', description);

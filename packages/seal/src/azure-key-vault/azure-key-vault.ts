@@ -50,7 +50,7 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
     try {
       return await call;
     } catch (error) {
-      throw createKmsError(classifyError(error), { name, error });
+      throw createKmsError(classifyError(error), { name, error, caSetting: 'ca_file' });
     }
   };
   return {

@@ -31,7 +31,16 @@ export function createTransitKeyService(settings: TransitSettings): KeyManagemen
     signal: AbortSignal,
   ): Promise<{ readonly [name: string]: unknown }> => {
     const url = `${origin}/v1/${path}`;
-    const { data } = await requestJson({ name, url, method: 'POST', headers, body, ca, signal });
+    const { data } = await requestJson({
+      name,
+      url,
+      method: 'POST',
+      headers,
+      body,
+      ca,
+      caSetting: 'tls_ca_cert',
+      signal,
+    });
     if (!isObject(data)) throw new SealError('invalid-response', `seal "${name}" returned a response without data`);
     return data;
   };
