@@ -110,7 +110,7 @@ describe('diagnostic commands', () => {
     const token = (await runCli(['token', 'create', '-policy=doctor', '-field=token'])).trim();
     const { output, exit } = startCli(['doctor'], { LOCKSTEP_TOKEN: token });
     await exit;
-    expect(output.out).toMatch(/node-3 serves requests.*may not read sys\/diagnostics.*can be unsealed by/s);
+    expect(output.out).toMatch(/node-3 serves requests.*may not read sys\/diagnostics.*voter/s);
   });
 
   test.each(['audit', 'seals'])('a policy that denies sys/%s also denies the routes with its data', async (path) => {

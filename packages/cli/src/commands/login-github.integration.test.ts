@@ -88,6 +88,13 @@ test('an access report finds a team by its policy', async () => {
   expect(out, err).toContain('auth/github/map/teams/web-team');
 });
 
+test('a plan adds policies to a mapping that has none', async () => {
+  await node.data('POST', 'auth/github/map/teams/new', {});
+  const file = `${node.folder}/cluster.yaml`;
+  writeFileSync(file, 'objects: { auth/github/map/teams/new: { value: db } }');
+  expect((await lockstep(`plan -f ${file}`)).out).toContain('1 to change');
+});
+
 const lockstep = (line: string, variables = { VAULT_TOKEN: node.rootToken } as object, stdin = '') =>
   runCli(line, {
     ...createTerminal(node.folder, { VAULT_ADDR: node.http, ...variables }),

@@ -81,7 +81,8 @@ describe('a node with a PKCS#11 token', () => {
     const { code, out } = await cluster.lockstep('doctor');
     hsm.setFault(undefined);
     expect(code).not.toBe(0);
-    expect(out).toContain(`${cluster.node.name} could not unseal with its HSM after a restart: seal "pkcs11"`);
+    expect(out).toContain(`${cluster.node.name} could not unseal with this seal after a restart: seal "pkcs11"`);
+    expect(out).not.toContain('can be unsealed by pkcs11');
   });
 
   test('tries a wrong PIN once, although it keeps trying to unseal', async () => {
@@ -134,6 +135,20 @@ describe('a node with a PKCS#11 token', () => {
     await cluster.node.data('POST', 'pki/root/generate/internal', { common_name: 'Root', key_type: 'ec' });
     const inHsm = { ...declare(['pki']), pki: { pki: { common_name: 'Root', external_key_ref: 'hsm:root' } } };
     expect((await cluster.lockstep('plan', inHsm)).err).toContain('the current CA has a software key');
+
+    const ca = { pki: { other: inHsm.pki.pki } };
+    const rotation = { objects: { 'other/config/rotation': { next_external_key_ref: 'hsm:root' } } };
+    for (const file of [{ ...declare(['pki']), ...ca }, ca, rotation])
+      expect(await cluster.lockstep('plan', file)).toMatchObject({
+        code: 1,
+        err: expect.stringContaining('external key "hsm:root" does not exist or is not granted'),
+      });
+    const granted = { ...declare(['pki', 'third']), mounts: { third: { type: 'pki' } }, pki: { third: inHsm.pki.pki } };
+    expect(await cluster.lockstep('apply --yes', granted)).toMatchObject({ code: 0 });
+    expect((await cluster.lockstep('plan', { pki: granted.pki })).err).toBe('');
+    expect((await cluster.lockstep('plan', { ...granted, ...declare(['pki']) })).err).toContain(
+      'third: its CA cannot sign',
+    );
 
     const { name } = cluster.node;
     expect((await cluster.lockstep('doctor')).out).toContain(`external key hsm:root signs on ${name}`);

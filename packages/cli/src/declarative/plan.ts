@@ -15,6 +15,7 @@ import { pluginHandler } from './kinds/plugins.ts';
 import { serviceHandler } from './kinds/services.ts';
 import type { DeclaredResource } from './declared-resource.ts';
 import { listImpossibleChanges } from './impossible-changes.ts';
+import { type GrantContext, listMissingGrants, warnOfUngrantedCa } from './key-grants.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
 import { isDeclaredService } from './services/declared-service.ts';
@@ -133,7 +134,7 @@ export function requirePossibleSteps(steps: readonly PlanStep[], outcome = 'Noth
   const omitted = lines.length > obstacleLinesMax ? [`and ${lines.length - obstacleLinesMax} more`] : [];
   throw createLocalError(
     [...lines.slice(0, obstacleLinesMax), ...omitted].join('\n'),
-    impossible.every(({ declared }) => declared?.kind === 'service')
+    impossible.every(({ kind, declared }) => kind === 'create' || declared?.kind === 'service')
       ? outcome
       : `${outcome} Declare the current value, list the field in ignore_changes, or replace the resource by hand.`,
   );
@@ -161,7 +162,7 @@ async function planNamespace(
   for (const resource of resources) {
     // A resource cannot exist yet if its mount is still to be created.
     const isNew = isNewNamespace || planned.some((mount) => `${resource.path}/`.startsWith(mount));
-    reading.push(planResource(api, resource, isNew));
+    reading.push(planWithGrants({ api, resources, isNewNamespace }, resource, isNew));
     if (reading.length < concurrentReadsMax && resource.kind !== 'mount' && resource !== resources.at(-1)) continue;
     // Wait for all reads, so that the error is always that of the first resource.
     await Promise.allSettled(reading);
@@ -176,6 +177,21 @@ async function planNamespace(
 /** Returns the path, with a trailing slash, at which a `mount` resource serves requests. */
 export function getMountPath({ path }: Pick<DeclaredResource, 'path'>): string {
   return `${path.replace(/^sys\/(mounts\/)?/, '')}/`;
+}
+
+async function planWithGrants(
+  context: GrantContext,
+  declared: DeclaredResource,
+  isNew: boolean,
+): Promise<PlanStep | undefined> {
+  const step = await planResource(context.api, declared, isNew);
+  if (step === undefined) {
+    await warnOfUngrantedCa(context, declared);
+    return undefined;
+  }
+  const fields = step.differences.map(({ field }) => field);
+  const missing = await listMissingGrants(context, declared, fields);
+  return missing.length === 0 ? step : { ...step, obstacles: [...(step.obstacles ?? []), ...missing] };
 }
 
 async function planResource(api: ApiClient, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {

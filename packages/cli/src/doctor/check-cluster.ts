@@ -47,7 +47,6 @@ export async function checkCluster(
       ...diagnoseCluster({
         members,
         upgrade: await read('sys/cluster/upgrade'),
-        seals: await read('sys/seals'),
         leases: await read('sys/leases', { include_child_namespaces: true }),
         sealStatus: await read('sys/seal-status'),
       }),

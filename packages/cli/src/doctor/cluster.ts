@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { getObjectField } from '@lockstep/contract/json';
 import { formatValue } from '../output.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
@@ -10,8 +10,6 @@ export interface ClusterState {
   readonly members: JsonObject;
   /** Response of `sys/cluster/upgrade`. */
   readonly upgrade: JsonObject;
-  /** Response of `sys/seals`. */
-  readonly seals: JsonObject;
   /** Response of `sys/leases`: leases whose revocation is failing, and whether revocations are paused. */
   readonly leases: JsonObject;
   /** Response of `sys/seal-status`. */
@@ -22,7 +20,6 @@ export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
   return [
     quorumFinding(state.members),
     ...upgradeFindings(state.upgrade),
-    sealFinding(state.seals),
     ...keyShareFindings(state.sealStatus),
     ...pauseFindings(state.leases),
     ...leaseFindings(state.leases),
@@ -57,13 +54,6 @@ function upgradeFindings({
   return typeof blockedReason === 'string' && blockedReason !== ''
     ? [createWarningFinding(`the upgrade can't be finished yet: ${blockedReason}`, 'lockstep upgrade status')]
     : [];
-}
-
-function sealFinding({ seals }: JsonObject): DoctorFinding {
-  const all = Array.isArray(seals) ? seals.filter(isJsonObject) : [];
-  return createOkFinding(
-    `the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`,
-  );
 }
 
 function keyShareFindings({ n: shares }: JsonObject): readonly DoctorFinding[] {

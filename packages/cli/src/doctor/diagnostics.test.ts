@@ -65,3 +65,17 @@ test('reports nothing as healthy if no member gave a result', () => {
   const failed = [{ name: 'node-1', reason: 'error', error: 'why', disk: null }];
   expect(diagnoseMembers({ nodes: [], failed_nodes: failed }, now)).toMatchObject([{ level: 'problem' }]);
 });
+
+test.each([
+  [{ working_seals: ['aws'] }, ['the cluster can be unsealed by aws']],
+  [{ seal_errors: ['seal "aws" denied access'] }, []],
+  [{}, []],
+  [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, ['node-1 can be unsealed by aws']],
+])('reports a seal as working only where it was tested, if the second node has %j', (changed, expected) => {
+  const nodes = [
+    { ...healthy, working_seals: ['aws'] },
+    { ...healthy, name: 'node-2', ...changed },
+  ];
+  const messages = diagnoseMembers({ nodes }, now).map(({ message }) => message);
+  expect(messages.filter((message) => message.includes('can be unsealed'))).toEqual(expected);
+});

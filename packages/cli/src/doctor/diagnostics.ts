@@ -22,6 +22,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
     ...nodes.flatMap(diagnoseJobs),
     ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
+    ...describeWorkingSeals(nodes, failed.length === 0),
     ...diagnoseClusterTime(getObjectField(diagnostics, 'time')),
     ...getObjectArrayField(diagnostics, 'backpressure').map(({ kind, mount }) =>
       createWarningFinding(
@@ -48,6 +49,26 @@ function findLatestStart(node: JsonObject): Date | undefined {
     typeof time === 'string' ? Date.parse(time) : [],
   );
   return starts.length === 0 ? undefined : new Date(Math.max(...starts));
+}
+
+/** Names the key shares, and each seal that has decrypted the root key on every responding node that has it. */
+function describeWorkingSeals(nodes: readonly JsonObject[], isComplete: boolean): readonly DoctorFinding[] {
+  const uses = nodes.flatMap((node) =>
+    getObjectArrayField(getObjectField(node, 'seals'), 'seals')
+      .filter((seal) => seal['on_this_node'] === true)
+      .map(({ name, type }) => ({
+        seal: formatValue(name),
+        node: formatValue(node['name']),
+        works: type === 'shamir' || getStringArrayField(node, 'working_seals').includes(formatValue(name)),
+      })),
+  );
+  return [...Map.groupBy(uses, ({ seal }) => seal)]
+    .filter(([, users]) => users.every(({ works }) => works))
+    .map(([seal, users]) => {
+      const subject =
+        isComplete && users.length === nodes.length ? 'the cluster' : users.map(({ node }) => node).join(', ');
+      return createOkFinding(`${subject} can be unsealed by ${seal}`);
+    });
 }
 
 function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
@@ -84,8 +105,8 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
     ...(isOverloaded ? [overload] : []),
     ...getStringArrayField(node, 'seal_errors').map((error) =>
       createProblemFinding(
-        `${name} could not unseal with its HSM after a restart: ${error}`,
-        'see "Errors" in docs/operations/external-keys.md',
+        `${name} could not unseal with this seal after a restart: ${error}`,
+        'restore its access to the key   (docs/operations/seals.md; for an HSM, "Errors" in docs/operations/external-keys.md)',
       ),
     ),
     ...getObjectArrayField(getObjectField(node, 'seals'), 'seals')

@@ -64,7 +64,6 @@ test('reports the full disk of a node that is still joining', () => {
 const healthyCluster: ClusterState = {
   members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 1 } },
   upgrade: { can_finish: false, blocked_reason: '' },
-  seals: { seals: [{ name: 'aws', on_this_node: true }] },
   sealStatus: { n: 5 },
   leases: { lease_count: 0 },
 };

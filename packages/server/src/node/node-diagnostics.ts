@@ -3,7 +3,6 @@ import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
-import { pkcs11Seal } from '@lockstep/seal/seals';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { MemberQueries } from '../background/member-queries.ts';
 import { createCachedSealTest } from '../features/seals/region-seals.ts';
@@ -58,7 +57,7 @@ async function readStatus(
 ): Promise<{ readonly kind: 'status'; readonly status: JsonObject }> {
   const status = {
     seals: await readOwnRoute(node, 'sys/seals'),
-    seal_errors: await testTokenSeals(node, sealTests),
+    ...(await testAutoSeals(node, sealTests)),
     audit_devices: listAuditDevices(node),
     certificates: [...node.certificates].map(({ status: { transport, notBeforeMs, expiresMs, reloadError = '' } }) => ({
       transport,
@@ -75,15 +74,20 @@ async function readStatus(
   return { kind: 'status', status };
 }
 
-/** Has each PKCS#11 seal decrypt the root key. Unlike a KMS, a token depends on a library and files on each machine. */
-async function testTokenSeals({ sealController }: NodeContext, tests: SealTests): Promise<readonly string[]> {
-  const seals = sealController.configuration?.seals.filter(({ kind }) => kind === pkcs11Seal.type) ?? [];
-  const errors = findLocalSealsUsedByCluster({ seals }, sealController.autoSeals).map(({ seal: { name } }) => {
-    const test = tests.get(name) ?? createCachedSealTest(sealController);
-    tests.set(name, test);
-    return test([name]);
-  });
-  return (await Promise.all(errors)).filter((error) => error !== '');
+/** Has each of the node's auto-unseal providers decrypt the root key, as a restart would. */
+async function testAutoSeals({ sealController }: NodeContext, tests: SealTests): Promise<JsonObject> {
+  const seals = sealController.configuration?.seals ?? [];
+  const results = await Promise.all(
+    findLocalSealsUsedByCluster({ seals }, sealController.autoSeals).map(async ({ seal: { name } }) => {
+      const test = tests.get(name) ?? createCachedSealTest(sealController);
+      tests.set(name, test);
+      return { name, error: await test([name]) };
+    }),
+  );
+  return {
+    working_seals: results.filter(({ error }) => error === '').map(({ name }) => name),
+    seal_errors: results.map(({ error }) => error).filter((error) => error !== ''),
+  };
 }
 
 async function readBundle(node: NodeContext): Promise<{ readonly kind: 'bundle'; readonly responses: JsonObject }> {

@@ -65,6 +65,11 @@ export const externalKeyHandler: ResourceHandler = {
   },
 };
 
+/** Returns the path of the grants of the key `CONFIG:KEY`, or undefined if the reference has another form. */
+export function getGrantsPath(reference: string): string | undefined {
+  return /^\w[\w.-]*:\w[\w.-]*$/.test(reference) ? `${folder}/${reference.replace(':', '/keys/')}/grants` : undefined;
+}
+
 /** Manages all grants of one key. */
 export const keyGrantsHandler: ResourceHandler = {
   read: async (api, { path }) =>

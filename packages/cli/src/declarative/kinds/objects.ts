@@ -77,12 +77,14 @@ function isSameJsonText(one: unknown, other: unknown): boolean {
 const fieldsOmittedIfEmpty = new Set([
   'audience',
   'credential_config',
+  'next_external_key_ref',
   'rotate_by',
   'rotation_period',
   'rotation_schedule',
   'rotation_window',
   'second_username',
   'username_template',
+  'value',
 ]);
 
 /**
