@@ -73,6 +73,8 @@ export type ErrorSubcode =
   | 'key-not-allowed'
   | 'unknown-namespace'
   | 'unknown-pki-reference'
+  /** `invalid-input`: ACME needs the `path` of the mount's `config/cluster`. */
+  | 'missing-cluster-path'
   /** `rate-limited`: a rate limit quota refused the request before it started. */
   | 'rate-limit-quota'
   /** `unavailable`: the node shed the request. */

@@ -45,6 +45,7 @@ export const errorTable = {
  * - `policy`: the token is valid, but its policies do not allow the request.
  * - `unknown-namespace`: the request's namespace does not exist or is being deleted.
  * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
+ * - `missing-cluster-path`: ACME needs the `path` of `config/cluster`. The HTTP status is 500, which Terraform retries.
  * - `rate-limit-quota`: a rate limit quota refused the request before it started.
  * - `overloaded`: the node shed the request before starting it.
  * - `required-field`: a KV write removes a field that a service requires, and is not forced.
@@ -57,6 +58,7 @@ export type ErrorSubcode =
   | 'policy'
   | 'unknown-namespace'
   | 'unknown-pki-reference'
+  | 'missing-cluster-path'
   | 'rate-limit-quota'
   | 'overloaded'
   | 'clock-step';

@@ -68,7 +68,8 @@ function writeMapping(mapping: GithubMapping): Decision<GithubFact> {
 function readMapping(call: Call, map: MapName, name: string): Decision<GithubFact> {
   const mapping = findMapping(call.state, map, name);
   if (mapping === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: { key: mapping.key, value: mapping.value } } };
+  // Terraform takes an empty value for a policy without a name.
+  return { reply: { data: { key: mapping.key, ...(mapping.value === '' ? {} : { value: mapping.value }) } } };
 }
 
 function findMapping(state: Pick<ReadableState, 'get'>, map: MapName, name: string): GithubMapping | undefined {

@@ -140,6 +140,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     throw new LockstepError(
       'invalid-input',
       "ACME feature requires local cluster 'path' field configuration to be set: see config/cluster",
+      { subcode: 'missing-cluster-path' },
     );
   for (const [field, allowed] of [
     ['allowed_roles', config.allowedRoles],

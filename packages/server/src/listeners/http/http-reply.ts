@@ -102,7 +102,8 @@ function buildErrorReply(response: ErrorReply): HttpReply {
   if (response.subcode !== undefined) headers.push('X-Lockstep-Subcode', response.subcode);
   if (response.retryAfterSeconds !== undefined)
     headers.push('Retry-After', String(Math.ceil(response.retryAfterSeconds)));
-  const status = response.subcode === 'unknown-pki-reference' ? 500 : errorTable[response.code].http;
+  const needsVaultStatus = response.subcode === 'unknown-pki-reference' || response.subcode === 'missing-cluster-path';
+  const status = needsVaultStatus ? 500 : errorTable[response.code].http;
   // Join the messages into one. HashiCorp's client prints several without a separator, and others show only the first.
   const errors = response.messages.length === 0 ? [] : [response.messages.join('\n* ')];
   if (response.body === undefined) return buildJsonReply(status, { errors }, headers);
