@@ -60,6 +60,7 @@ describe('reports', () => {
     'vault_runtime_sys_bytes',
     'vault_raft_state_leader',
     'vault_raft_peers',
+    'vault_raft_storage_stats_term',
     'vault_raft_apply',
     'vault_raft_commitTime{quantile="0.99"}',
     'vault_raft_commitTime_sum',
@@ -90,6 +91,25 @@ describe('reports', () => {
     'vault_barrier_list_count',
   ])('%s', async (name) => {
     expect(getMetricValue(await scrape(), name)).toBeGreaterThanOrEqual(0);
+  });
+
+  test('logins, checks of tokens and audit lines, including refused requests', async () => {
+    await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
+    await node.data('POST', 'auth/userpass/users/ann', { password: 'right' });
+    const before = await scrape();
+    for (const password of ['right', 'wrong'])
+      await node.call('POST', 'auth/userpass/login/ann', { token: '', body: { password } });
+    for (const token of [node.rootToken, node.rootToken, 'hvs.unknown'])
+      await node.call('GET', 'secret/data/a', { token });
+    const after = await scrape();
+    const getIncrease = (name: string): number =>
+      getMetricValue(after, `vault_${name}`) - getMetricValue(before, `vault_${name}`);
+    expect(getIncrease('core_handle_login_request_count')).toBe(2);
+    expect(getIncrease('core_handle_login_request_sum')).toBeGreaterThan(0);
+    expect(['core_check_token_count', 'core_fetch_acl_and_token_count', 'token_lookup_count'].map(getIncrease)).toEqual(
+      [3, 3, 3],
+    );
+    expect(['audit_log_request_count', 'audit_log_response_count'].map(getIncrease)).toEqual([4, 5]);
   });
 
   test('every commit and fsync', async () => {
@@ -123,7 +143,7 @@ test('counts tokens and entities across pages of keys, and omits them while seal
     await own.call('POST', 'auth/token/create', { body: { ttl: '1h' } });
     const usage = async (): Promise<unknown> => {
       const { status, text } = await own.call('GET', 'sys/metrics?format=prometheus', { token: own.metricsToken });
-      return [status, ...(text.match(/^vault_(expire|token|identity)_.*/gm) ?? [])];
+      return [status, ...(text.match(/^vault_(expire|token(?!_lookup)|identity)_.*/gm) ?? [])];
     };
     const counters = ['vault_token_create_count 1001', 'vault_token_store_count 1001'];
     expect(await usage()).toEqual([

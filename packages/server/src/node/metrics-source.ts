@@ -47,6 +47,7 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     stateBytes: () => options.diskBudget.stateBytes,
     reservedDiskBytes: () => options.diskBudget.reservedBytes,
     auditQueue: () => audit.waitingCount,
+    auditLines: () => audit.lineCounts,
     auditDeviceFailures: () => audit.deviceFailures,
     auditFilesDeleted: options.auditFiles.deletedCount,
     auditSpace: () => options.auditFiles.monitor.space,

@@ -14,7 +14,7 @@ import { matchNodeRoute } from './node-routes.ts';
 import { authenticatesConnection } from '../request/authenticate.ts';
 import { classifyRequest } from '../request/overload/classify-request.ts';
 import { LoadShedder } from '../request/overload/load-shedder.ts';
-import { handleRequest } from '../request/pipeline/handle-request.ts';
+import { handleRequest, type RequestMeasurements } from '../request/pipeline/handle-request.ts';
 import { tooManyRequests } from '../request/pipeline/5-respond/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
@@ -36,14 +36,16 @@ export function createRequestHandler(
     inFlight += 1;
     node.metrics.requestStarted();
     const trace = node.traces?.begin(request);
+    const measured: RequestMeasurements = {};
     try {
       const reply = isOverLimit
         ? await auditRejection(node, request, tooManyRequests)
-        : await dispatch(node, request, trace);
+        : await dispatch(node, request, trace, measured);
       const code = reply.kind === 'error' ? reply.code : 'ok';
       if (trace !== undefined) node.traces?.end(trace, code);
       const { requestId, operation, transport, remoteAddress } = request;
-      onCompleted({ requestId, operation, transport, remoteAddress, code, durationMs: performance.now() - started });
+      const durationMs = performance.now() - started;
+      onCompleted({ requestId, operation, transport, remoteAddress, code, durationMs, measured });
       return reply;
     } finally {
       inFlight -= 1;
@@ -72,13 +74,16 @@ export function createLoadShedder(node: NodeContext, threadCount: number): LoadS
 export interface CompletedRequest extends Pick<ApiRequest, 'requestId' | 'operation' | 'transport' | 'remoteAddress'> {
   readonly code: string;
   readonly durationMs: number;
+  readonly measured: RequestMeasurements;
 }
 
 /** Returns a function that counts a completed request in the metrics, and logs it at debug level. */
 export function createCompletionRecorder(node: NodeContext): (request: CompletedRequest) => void {
   const log = node.log.named('request');
   const limiter = new LogRateLimiter(requestsLoggedPerSecondMax, 1_000);
-  return ({ requestId: request, operation, transport, remoteAddress: client, code, durationMs }) => {
+  return ({ requestId: request, operation, transport, remoteAddress: client, code, durationMs, measured }) => {
+    if (measured.isLogin === true) node.metrics.recordLogin(durationMs);
+    if (measured.tokenCheckMs !== undefined) node.metrics.recordTokenCheck(measured.tokenCheckMs);
     node.metrics.recordResponse({ operation, transport, code, seconds: durationMs / 1000 });
     const admitted = log.isEnabled('debug') ? limiter.admit(performance.now()) : undefined;
     if (admitted === undefined) return;
@@ -157,6 +162,7 @@ async function dispatch(
   node: NodeContext,
   received: ApiRequest,
   trace: RequestTrace | undefined,
+  measured: RequestMeasurements,
 ): Promise<ApiResponse> {
   let request: MaybeScopedRequest = received;
   try {
@@ -169,7 +175,7 @@ async function dispatch(
     if (node.sealController.isSealed && node.sealController.hasKeys)
       await node.runtime.confirmRead(getRequestDeadline(request, performance.now()));
     requireNodeCanServeReads(node);
-    return await handleRequest(node.runtime, request, trace);
+    return await handleRequest(node.runtime, request, trace, measured);
   } catch (error) {
     return await auditRejection(node, request, node.runtime.toErrorResponse(error, request));
   }

@@ -183,12 +183,14 @@ export class RequestWorker {
     const { traces } = this.#settings;
     const startedMs = performance.now();
     const trace = traces && beginTrace(request, traces, this.#traceSources);
-    const response = await handleRequest(runtime, request, trace);
+    const measured = {};
+    const response = await handleRequest(runtime, request, trace, measured);
     if (response === needsMainThread) return response;
     const { requestId, operation, transport, remoteAddress } = request;
     const code = response.kind === 'error' ? response.code : 'ok';
     const durationMs = performance.now() - startedMs;
-    this.#main.channel.notify('reportCompleted', { requestId, operation, transport, remoteAddress, code, durationMs });
+    const completed = { requestId, operation, transport, remoteAddress, code, durationMs, measured };
+    this.#main.channel.notify('reportCompleted', completed);
     if (trace !== undefined) this.#main.channel.notify('reportTrace', trace.finish(code));
     return response;
   };

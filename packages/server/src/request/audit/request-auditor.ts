@@ -58,6 +58,8 @@ export class RequestAuditor {
   readonly #unauthenticated: UnauthenticatedAuditLimiter;
   /** Returns whether a rejected unauthenticated request gets an audit line of its own, or is only counted. */
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
+  /** Number of lines that were passed to the devices since process start. */
+  readonly lineCounts = { request: 0, response: 0 };
   readonly denials: DenialIdCodec;
   /** By keyring. Weak, so that the HMAC key and the cached plaintext are released when the node is sealed. */
   readonly #hashers = new WeakMap<object, AuditHasher>();
@@ -74,7 +76,7 @@ export class RequestAuditor {
     this.#auditedHeaders = options.auditedHeaders ?? (() => []);
     this.#unauthenticated = new UnauthenticatedAuditLimiter({
       nowMs: () => performance.now(),
-      record: async (members) => await this.#lines.record('response', () => members),
+      record: async (members) => await this.#record('response', () => members),
       after: (ms, run) => {
         const timer = setTimeout(run, ms);
         timer.unref();
@@ -172,14 +174,14 @@ export class RequestAuditor {
     };
     const response: RequestAuditWriter['response'] = (reply, login) => {
       const audited = toAuditedReply(request, reply, { mount, login });
-      return this.#lines.record('response', (form) => getFormatter(form).formatResponse(audited));
+      return this.#record('response', (form) => getFormatter(form).formatResponse(audited));
     };
     return {
       request: (context) => {
         isAdmitted = true;
         otherCaller = context?.caller;
         mount = context?.mount ?? mount;
-        return this.#lines.record('request', (form) => getFormatter(form).formatRequest());
+        return this.#record('request', (form) => getFormatter(form).formatRequest());
       },
       response,
       refusal: async (refusal, login) => {
@@ -201,7 +203,7 @@ export class RequestAuditor {
 
   /** Writes a line that a request worker has formatted. */
   recordFormatted(...line: Parameters<AuditOutput['record']>): Promise<void> {
-    return this.#lines.record(...line);
+    return this.#record(...line);
   }
 
   /** Writes the request line of a node-local request, after authentication. */
@@ -237,7 +239,7 @@ export class RequestAuditor {
     );
     await withRefusalError(
       refusal,
-      this.#lines.record('response', () => line),
+      this.#record('response', () => line),
     );
   }
 
@@ -254,14 +256,19 @@ export class RequestAuditor {
     await this.#lines.close();
   }
 
+  readonly #record: AuditOutput['record'] = (type, format) => {
+    this.lineCounts[type] += 1;
+    return this.#lines.record(type, format);
+  };
+
   async #recordRefusal(
     refusal: AuditedRefusal,
     getFormatter: (form: AuditLineFormat) => AuditEntryFormatter,
     needsRequestLine: boolean,
   ): Promise<void> {
     await Promise.all([
-      needsRequestLine && this.#lines.record('request', (form) => getFormatter(form).formatRequest(refusal)),
-      this.#lines.record('response', (form) => getFormatter(form).formatResponse(refusal)),
+      needsRequestLine && this.#record('request', (form) => getFormatter(form).formatRequest(refusal)),
+      this.#record('response', (form) => getFormatter(form).formatResponse(refusal)),
     ]);
   }
 

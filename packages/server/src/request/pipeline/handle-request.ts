@@ -15,13 +15,20 @@ import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { describeLoginFailure, type LoginFailure } from '../login/login-failures.ts';
+import { describeLoginFailure, isLoginRoute, type LoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, getTenantId, rootScope } from '../scope.ts';
 import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';
 import { recordFailedRequestUse } from '../inventory/request-use.ts';
+
+/** What the pipeline finds out about a request for the metrics. */
+export interface RequestMeasurements {
+  isLogin?: boolean;
+  /** Time to check the token, its policies and the fields. Absent for a public route. */
+  tokenCheckMs?: number;
+}
 
 /**
  * Handles a request that needs the replicated state. Each step has a numbered folder:
@@ -37,6 +44,7 @@ export async function handleRequest(
   runtime: Runtime,
   received: ApiRequest,
   trace?: RequestTrace,
+  measured: RequestMeasurements = {},
 ): Promise<ApiResponse> {
   const deadline = getRequestDeadline(received, performance.now());
   const [retrier, first] = [new ConflictRetrier(runtime.conflicts), {}];
@@ -44,9 +52,7 @@ export async function handleRequest(
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginRoleAndUser = {};
-  const noteLogin = (noted: LoginRoleAndUser): void => {
-    subject = { ...subject, ...noted };
-  };
+  const noteLogin = (noted: LoginRoleAndUser): void => void (subject = { ...subject, ...noted });
   try {
     for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();
@@ -59,7 +65,7 @@ export async function handleRequest(
       const early =
         attempt === 1 ? await chargeAndForward(runtime, request, resolution, { now, deadline, audited }) : undefined;
       if (early !== undefined) return early;
-      const admission = admit(runtime, request, resolution, { now, deadline });
+      const admission = admit(runtime, request, resolution, { now, deadline, measured });
       admitted = admission instanceof Promise ? await admission : admission;
       trace?.admitted(admitted.mount);
       progress = { now, deadline, isPublic: admitted.route.isPublic, token: admitted.token };
@@ -101,9 +107,17 @@ function admit(
   runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
-  times: { readonly now: TimeMs; readonly deadline: number },
+  times: { readonly now: TimeMs; readonly deadline: number; readonly measured: RequestMeasurements },
 ): AdmittedRequest | Promise<AdmittedRequest> {
-  const admitted = admitRequest(runtime, request, resolution, times);
+  const startMs = performance.now();
+  let admitted: AdmittedRequest;
+  try {
+    admitted = admitRequest(runtime, request, resolution, times);
+  } finally {
+    if (resolution.kind !== 'route' || !resolution.route.isPublic)
+      times.measured.tokenCheckMs = performance.now() - startMs;
+    else times.measured.isLogin = isLoginRoute({ engine: resolution.mount.engine, route: resolution.route });
+  }
   runtime.features.worker?.requireSupported(admitted);
   if (resolution.kind !== 'route' || resolution.mount.pluginName === undefined) return admitted;
   return admitPluginRequest(runtime, { request, admitted, deadline: times.deadline }, resolution);

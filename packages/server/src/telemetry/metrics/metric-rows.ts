@@ -17,6 +17,7 @@ export interface MetricsSource {
   readonly reservedDiskBytes: () => number;
   readonly auditQueue: () => number;
   readonly auditDeviceFailures: () => { readonly request: number; readonly response: number };
+  readonly auditLines: () => { readonly request: number; readonly response: number };
   readonly auditFilesDeleted: () => number;
   /** Returns the space on the fullest audit volume, or undefined if the node writes no audit file. */
   readonly auditSpace: () => Pick<DiskSpace, 'freeBytes' | 'warnBytes'> | undefined;
@@ -86,11 +87,17 @@ function barrierCounters({ stateOperations, probeState }: MetricsSource): readon
   ];
 }
 
-function auditCounters({ auditDeviceFailures, auditFilesDeleted }: MetricsSource): readonly MetricDefinition[] {
+function auditCounters({
+  auditLines,
+  auditDeviceFailures,
+  auditFilesDeleted,
+}: MetricsSource): readonly MetricDefinition[] {
   const deviceFailures = (): number => auditDeviceFailures().request + auditDeviceFailures().response;
   return [
     ['lockstep_audit_sink_failures_total', 'Audit lines that a device failed to write', deviceFailures],
     ['lockstep_audit_files_deleted_total', 'Rotated audit files deleted by a retention limit', auditFilesDeleted],
+    ['vault_audit_log_request_count', 'Audit request lines', () => auditLines().request],
+    ['vault_audit_log_response_count', 'Audit response lines', () => auditLines().response],
     [
       'vault_audit_log_request_failure',
       'Audit request lines that a device failed to write',
@@ -194,6 +201,7 @@ function raftGauges({ status }: MetricsSource): readonly MetricDefinition[] {
     ['vault_raft_state_follower', '1 if this node is a follower', is('follower')],
     ['vault_raft_state_candidate', '1 if this node is a candidate', is('candidate')],
     ['vault_raft_peers', 'Alias of lockstep_raft_members', members],
+    ['vault_raft_storage_stats_term', 'The current Raft term', () => raft().term],
     ['vault_raft_storage_stats_commit_index', 'Alias of lockstep_raft_commit_index', () => raft().commit],
     ['vault_raft_storage_stats_applied_index', 'Alias of lockstep_raft_applied_index', () => status().appliedIndex],
     [

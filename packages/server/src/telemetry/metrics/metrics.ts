@@ -29,6 +29,11 @@ export class Metrics {
   readonly #syncs: Histogram;
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
   readonly #requestMs = new RecentSummary(this.registry, 'vault_core_handle_request', 'Request time in milliseconds');
+  readonly #loginMs = new RecentSummary(this.registry, 'vault_core_handle_login_request', 'Login time in milliseconds');
+  /** Vault times three nested steps, which are one here. */
+  readonly #tokenCheckMs = ['vault_core_check_token', 'vault_core_fetch_acl_and_token', 'vault_token_lookup'].map(
+    (name) => new RecentSummary(this.registry, name, "Time to check a request's token and policies, in milliseconds"),
+  );
   readonly #commitMs = new RecentSummary(this.registry, 'vault_raft_commitTime', 'Commit time in milliseconds');
   readonly #statuses = new Counter({
     name: 'vault_core_response_status_code',
@@ -157,6 +162,14 @@ export class Metrics {
     this.#requestMs.record(request.seconds * 1000);
     this.#countResponse(request);
     this.#duration.observe({ operation: request.operation }, request.seconds);
+  }
+
+  recordLogin(ms: number): void {
+    this.#loginMs.record(ms);
+  }
+
+  recordTokenCheck(ms: number): void {
+    for (const summary of this.#tokenCheckMs) summary.record(ms);
   }
 
   /** Counts a request that a listener rejected. No duration is recorded. */
