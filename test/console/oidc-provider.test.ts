@@ -13,6 +13,7 @@ import {
   type Parameters,
   RelyingParty,
   setUpProvider,
+  verifier,
 } from '../integration/oidc-provider/relying-party.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
@@ -23,10 +24,7 @@ import { findChromium, logInWithPassword, openBrowser } from './browser.ts';
 const executable = findChromium();
 const node = await startTestNode();
 const root = new Client({ node });
-/**
- * Shows the ID token that a proxy forwards. The page needs no icon, because a concurrent request could make the proxy use
- * one refresh token twice. Only its Redis session store prevents that.
- */
+/** Shows the ID token that a proxy forwards. */
 const dashboard = createServer(({ headers }, response) =>
   response.setHeader('content-type', 'text/html').end(`<link rel="icon" href="data:,">${headers.authorization}`),
 );
@@ -129,6 +127,63 @@ test('oauth2-proxy completes a login with MFA, and refreshes its tokens', async 
     await expect.poll(async () => (await page.reload().then(readClaims))['name']).toBe(name);
   }
   expect(await readClaims()).not.toHaveProperty('c_hash');
+
+  // A page loads six files with one cookie, so the proxy uses its refresh token six times.
+  let cookie = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join('; ');
+  for (const name of ['mara', 'mina']) {
+    await root.ask(`identity/entity/id/${mia.entityId}`, { name });
+    const headers = { cookie };
+    const loadFile = async () => {
+      const response = await fetch(`${address}/file`, { headers, redirect: 'manual' });
+      cookie = response.headers
+        .getSetCookie()
+        .map((one) => one.split(';')[0])
+        .join('; ');
+      return decodeClaims(await response.text())['name'];
+    };
+    await expect.poll(() => Promise.all(Array.from({ length: 6 }, loadFile))).toEqual(Array(6).fill(name));
+  }
+});
+
+test("a single-page application logs in from its own origin, but cannot use the console's cookie", async () => {
+  const client = await RelyingParty.register(root, 'shop', { client_type: 'public', redirect_uris: callbackUrl });
+  const fetchInPage = (url = '', options: object = {}): Promise<Parameters> =>
+    page.evaluate(`fetch(...${JSON.stringify([url, options])}).then((response) => response.json())`);
+  await page.goto(dashboardUrl);
+  const endpoints = await fetchInPage(`${client.url}/.well-known/openid-configuration`);
+  const exchange = (form: Parameters) =>
+    fetchInPage(endpoints['token_endpoint'], {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-www-form-urlencoded' },
+      body: new URLSearchParams({ client_id: client.id, ...form }).toString(),
+    });
+  const readUser = ({ access_token }: Parameters, options = {}) =>
+    fetchInPage(endpoints['userinfo_endpoint'], { headers: { authorization: `Bearer ${access_token}` }, ...options });
+
+  await openAuthorization(client, {
+    scope: 'openid profile',
+    code_challenge: challenge,
+    code_challenge_method: 'S256',
+  });
+  await logInWithPassword(page, 'ann', 'pw');
+  const { code = '' } = await waitForCallback();
+  const first = await exchange({
+    grant_type: 'authorization_code',
+    code,
+    redirect_uri: callbackUrl,
+    code_verifier: verifier,
+  });
+  expect(decodeClaims(first['id_token'])).toMatchObject({ name: 'ann', aud: client.id });
+  expect(await fetchInPage(endpoints['jwks_uri'])).toHaveProperty('keys.0.kid');
+  const second = await exchange({ grant_type: 'refresh_token', refresh_token: first['refresh_token'] ?? '' });
+  expect([await readUser(first), await readUser(second)]).toMatchObject([{ error: 'invalid_token' }, { name: 'ann' }]);
+
+  for (const options of [{ credentials: 'include' }, { headers: { 'x-lockstep-console': 'session' } }])
+    await expect(readUser(second, options)).rejects.toThrow('Failed to fetch');
+  for (const url of [`${client.url}/authorize`, `${node.http}/v1/sys/health`])
+    await expect(fetchInPage(url)).rejects.toThrow('Failed to fetch');
+  await page.goto(dashboardUrl.replace('127.0.0.1', 'localhost'));
+  await expect(readUser(second)).rejects.toThrow('Failed to fetch');
 });
 
 test('the page cannot be framed, and redirects only to a registered URI', async () => {

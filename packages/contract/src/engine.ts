@@ -286,6 +286,8 @@ export interface RequestNetworkOrigin {
   readonly bearerToken?: Secret | undefined;
   /** The decoded `user:password` of an `Authorization: Basic` header (RFC 7617). */
   readonly basicCredentials?: Secret | undefined;
+  /** The `Origin` header, with which a browser names the page that sent the request (RFC 6454, section 7). */
+  readonly webOrigin?: string | undefined;
   readonly transport?: 'http' | 'grpc';
   /** The request's id in the audit log and the response. */
   readonly requestId?: string;

@@ -192,12 +192,10 @@ describe('the token endpoint', () => {
     expect(getOutcome(await native.refresh(tokens))).toBe('invalid_grant');
   });
 
-  test('only one of several concurrent uses of a code or a refresh token succeeds', async () => {
-    const [code, tokens] = [await app.requestCode(ann), await app.logIn(ann)];
-    for (const use of [() => app.redeem(code), () => app.refresh(tokens)]) {
-      const outcomes = (await Promise.all(Array.from({ length: 6 }, use))).map(getOutcome);
-      expect(outcomes.filter((outcome) => outcome !== 'invalid_grant')).toEqual([200]);
-    }
+  test('only one of several concurrent uses of a code succeeds', async () => {
+    const code = await app.requestCode(ann);
+    const outcomes = (await Promise.all(Array.from({ length: 6 }, () => app.redeem(code)))).map(getOutcome);
+    expect(outcomes.filter((outcome) => outcome !== 'invalid_grant')).toEqual([200]);
   });
 });
 

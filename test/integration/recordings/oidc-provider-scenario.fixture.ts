@@ -28,7 +28,15 @@ export const oidcProviderVerificationRequests: readonly RecordedRequest[] = Obje
 
 const grant = { ...oidcGrantCodec.initial, provider: 'web', links, expiresMs: 2 ** 46, idTokenExpiresMs: 2 ** 46 };
 const grantFacts: readonly IdentityFact[] = [
-  { ...grant, type: 'oidcGrantStored', id: 'kept', entityId: 'ada', accessTokenHash: 'hash' },
+  {
+    ...grant,
+    type: 'oidcGrantStored',
+    id: 'kept',
+    entityId: 'ada',
+    accessTokenHash: 'hash',
+    issuedMs: 1,
+    salt: 'salt',
+  },
   { ...grant, type: 'oidcGrantStored', id: 'gone', entityId: 'eve' },
   { type: 'oidcGrantRemoved', id: 'gone' },
   { type: 'oidcIdTokensExpired', id: 'eve/web' },

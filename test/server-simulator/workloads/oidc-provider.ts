@@ -1,4 +1,5 @@
-// Invariants: only an assigned entity gets tokens, a code or refresh token works once and only for its client, and ID tokens verify.
+// Invariants: only an assigned entity gets tokens, a code or refresh token yields one set of tokens and only for its client, and ID
+// tokens verify. A refresh can be repeated only within its grace period.
 import { hash } from 'node:crypto';
 import { type CredentialLimits, CredentialModel, startSequence } from '../access-oracle.ts';
 import type { Interval, Response } from '../client.ts';
@@ -53,6 +54,7 @@ export const workload: Workload = {
         assign: (random) => assign(entities.filter(() => random.chance(0.8))),
         authorize: authorize(world, users),
         endGrant: endGrant(world, users),
+        repeatRefresh: repeatRefresh(world, users),
         // The last two are usually unused. An earlier one is often a replay, which ends its grant.
         use: (random) => pickRecent(random, users.uses.slice(random.pick([-2, -2, 0])))(),
       },
@@ -76,27 +78,72 @@ function readUser({ call }: World, path: string, accessToken: string): Promise<R
   return call('read', `${path}/userinfo`, {}, { token: accessToken, headerValues });
 }
 
-/** Refreshes a grant of a new client a few times. A replay or a change of the settings must then end its latest tokens. */
-function endGrant(world: World, { logIn }: Users): Operation {
-  const { call, write, remove } = world;
+/** Identifies a response's tokens and their lifetime. The ID token's signature may differ. */
+function describeTokens(response: Response): string {
+  const { access_token, refresh_token, id_token } = parse(response);
+  const { exp } = JSON.parse(Buffer.from(id_token.split('.')[1], 'base64url').toString());
+  return [access_token, refresh_token, exp].join();
+}
+
+/** Creates a client with a provider and a user of its own, and authorizes it. */
+async function authorizeNewClient({ call, write }: World, { logIn }: Users, client_id: string) {
+  const [path, clientPath] = [`identity/oidc/provider/${client_id}`, `identity/oidc/client/${client_id}`];
+  const app = { client_id, client_secret, redirect_uri };
+  const create = () => write(clientPath, { ...client, ...app, assignments: 'allow_all' });
+  const [login] = await Promise.all([
+    logIn(client_id),
+    create(),
+    write(path, { issuer: 'https://127.0.0.1', allowed_client_ids: client_id }),
+  ]);
+  const { client_token: token, entity_id } = requireOk(login).auth;
+  const { code } = parse(
+    await write(`${path}/authorize`, { client_id, redirect_uri, response_type: 'code', scope: 'openid' }, { token }),
+  );
+  const exchange = (body?: object) => call('write', `${path}/token`, { ...app, ...body }, anonymous);
+  return { path, clientPath, create, entity_id, code, exchange };
+}
+
+/** Repeats a refresh concurrently, within the grace period of ten seconds, and after it. */
+function repeatRefresh(world: World, users: Users): Operation {
   return async (random, id) => {
-    const [expect, client_id] = [startSequence(world, 300), `app-${id}`];
-    const [path, clientPath] = [`identity/oidc/provider/${client_id}`, `identity/oidc/client/${client_id}`];
-    const app = { client_id, client_secret, redirect_uri };
-    const create = () => write(clientPath, { ...client, ...app, assignments: 'allow_all' });
-    const [login] = await Promise.all([
-      logIn(client_id),
-      create(),
-      write(path, { issuer: 'https://127.0.0.1', allowed_client_ids: client_id }),
-    ]);
-    const { client_token: token, entity_id } = requireOk(login).auth;
-    const { code } = parse(
-      await write(`${path}/authorize`, { client_id, redirect_uri, response_type: 'code', scope: 'openid' }, { token }),
-    );
-    const exchange = (body?: object) => call('write', `${path}/token`, { ...app, ...body }, anonymous);
+    const expect = startSequence(world, 300);
+    const { path, entity_id, code, exchange } = await authorizeNewClient(world, users, `app-${id}`);
+    // The period is shorter than the clock error that the oracles accept.
+    const readClusterTimeMs = async (): Promise<number> => {
+      await world.write(`identity/entity/id/${entity_id}`, { metadata: {} });
+      const { data } = await world.read<{ last_update_time: string }>(`identity/entity/id/${entity_id}`);
+      return Date.parse(data.last_update_time);
+    };
+    const refresh = (tokens: Response) =>
+      exchange({ grant_type: 'refresh_token', refresh_token: parse(tokens).refresh_token });
+    const first = await expect('oidc/exchange', true, exchange({ grant_type: 'authorization_code', code }));
+    const startMs = await readClusterTimeMs();
+    const responses = await Promise.all(Array.from({ length: random.pick([1, 3]) }, () => refresh(first)));
+    const refreshedMs = await readClusterTimeMs();
+    await world.settle(random.pick([0, 5_000]));
+    const last = await refresh(first);
+    responses.push(last);
+    if (new Set(responses.filter(({ ok }) => ok).map(describeTokens)).size > 1) world.fail('oidc/repeat-differs');
+    if ((await readClusterTimeMs()) > startMs + 9_000) throw new RequestFailure('the grace period may have ended');
+    for (const response of responses) await expect('oidc/repeat', true, Promise.resolve(response));
+    await expect('oidc/access', true, readUser(world, path, parse(last).access_token));
+    if (random.chance(0.3)) return await expect('oidc/exchange', true, refresh(last));
+    await world.settle(random.pick([5_000, 10_000]));
+    if ((await readClusterTimeMs()) < refreshedMs + 11_000) return undefined;
+    await expect('oidc/late-repeat', false, refresh(first));
+    return await expect('oidc/refresh-after-replay', false, refresh(last));
+  };
+}
+
+/** Refreshes a grant of a new client a few times. A replay or a change of the settings must then end its latest tokens. */
+function endGrant(world: World, users: Users): Operation {
+  const { write, remove } = world;
+  return async (random, id) => {
+    const expect = startSequence(world, 300);
+    const { path, clientPath, create, entity_id, code, exchange } = await authorizeNewClient(world, users, `app-${id}`);
     const bodies: object[] = [{ grant_type: 'authorization_code', code }];
     let accessToken = '';
-    for (let count = random.pick([1, 2, 3]); count > 0; count--) {
+    for (let count = random.pick([1, 3, 4]); count > 0; count--) {
       const { access_token, refresh_token } = parse(await expect('oidc/exchange', true, exchange(bodies.at(-1))));
       bodies.push({ grant_type: 'refresh_token', refresh_token });
       accessToken = access_token;
@@ -108,8 +155,9 @@ function endGrant(world: World, { logIn }: Users): Operation {
       () => write(path, { allowed_client_ids: 'web' }),
       () => write(`identity/entity/id/${entity_id}`, { disabled: true }),
     ];
-    // RFC 6749, section 4.1.2, and RFC 9700, section 4.14.2.
-    const replay = () => expect('oidc/replay', false, exchange(random.pick(bodies.slice(0, -1))));
+    // RFC 6749, section 4.1.2, and RFC 9700, section 4.14.2. Only the last refresh may be repeated.
+    const replay = () =>
+      expect('oidc/replay', false, exchange(random.pick(bodies.slice(0, Math.max(1, bodies.length - 2)))));
     const [cause, end] = random.chance(0.5) ? ['replay', replay] : ['change', random.pick(changes)];
     await end();
     await expect(`oidc/access-after-${cause}`, false, readUser(world, path, accessToken));
@@ -119,13 +167,11 @@ function endGrant(world: World, { logIn }: Users): Operation {
 
 function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
   const { call, read, secrets } = world;
+  const results = new Map<CredentialModel, string>();
   return async (random, id) => {
     const { client_token: token, entity_id: sub } = requireOk(await logIn(random.pick(['ann', 'bob']))).auth;
-    const [code_verifier, nonce, scope] = [
-      `${id}`.padEnd(43, 'v'),
-      `nonce-${id}`,
-      random.pick(['openid', 'openid apps']),
-    ];
+    const [code_verifier, nonce] = [`${id}`.padEnd(43, 'v'), `nonce-${id}`];
+    const scope = random.pick(['openid', 'openid apps']);
     const pkce = { code_challenge: hash('sha256', code_verifier, 'base64url'), code_challenge_method: 'S256' };
     const request = { ...pkce, client_id: 'web', redirect_uri, response_type: 'code', scope, nonce };
     const send = (changes = {}) =>
@@ -142,16 +188,16 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
     const issue = (kind: string, limits: CredentialLimits, pending: Promise<Response>) =>
       CredentialModel.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
     const redeem = async (model: CredentialModel, body: object, grant?: CredentialModel): Promise<void> => {
-      const [expect, wrong] = [
-        startSequence(world, 600),
-        random.pick([...wrongClients, ...(grant ? [] : wrongBindings)]),
-      ];
+      const expect = startSequence(world, 600);
+      const wrong = random.pick([...wrongClients, ...(grant ? [] : wrongBindings)]);
       if (random.chance(0.25))
         await expect(`oidc/${Object.keys(wrong).join()}`, false, exchange({ ...body, ...wrong }));
       const pending = model.use(() => exchange(body), listOutcomes);
-      const refresh = await issue('refresh', { ttlSeconds: 1_800, uses: 1, parent: grant }, pending);
+      const refresh = await issue('refresh', { ttlSeconds: 1_800, parent: grant }, pending);
       const access = await issue('access', { ttlSeconds: 900 }, pending);
       const { id_token, access_token, refresh_token } = parse(refresh);
+      if (results.has(model) && results.get(model) !== describeTokens(refresh)) world.fail('oidc/repeat-differs');
+      results.set(model, describeTokens(refresh));
       secrets.add(access_token).add(refresh_token);
       uses.push(async () =>
         requireOk(await access.model.use(() => readUser(world, provider, access_token), listOutcomes)),

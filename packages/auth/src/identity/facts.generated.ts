@@ -586,6 +586,10 @@ export interface OidcGrant {
   readonly idTokenExpiresMs: number;
   /** The `satisfied_mfa` of the token that authorized the client. */
   readonly satisfiedMfa: readonly string[];
+  /** Time at which the current tokens were issued. */
+  readonly issuedMs: number;
+  /** With the last refresh token that was used, this random value determines the current tokens. */
+  readonly salt: string;
 }
 export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = wire.message({
   id: wire.text(1),
@@ -610,6 +614,8 @@ export const oidcGrantCodec: wire.MessageCodec<OidcGrant> = wire.message({
   refreshExpiresMs: wire.uint(20),
   idTokenExpiresMs: wire.uint(21),
   satisfiedMfa: wire.repeatedText(22),
+  issuedMs: wire.uint(80),
+  salt: wire.text(81),
 });
 
 /** Sets the `sub` claim of an entity to its ID in a source Vault. */

@@ -7,6 +7,7 @@ import { readOidcConfig } from '../oidc/config.ts';
 import { signatureAlgorithms } from '../oidc/key-routes.ts';
 import { buildJwksReply, buildPublicDocumentReply } from '../oidc/public-documents.ts';
 import { listPublishedKeyVersions } from '../oidc/signing-keys.ts';
+import { allowAnyOrigin } from './cors.ts';
 import { allowsClient, findProvider, listClients } from './records.ts';
 import { createNameField } from './resource-routes.ts';
 
@@ -59,7 +60,9 @@ export const discoveryRoutes: readonly Route<IdentityFact>[] = [
     summary: "Read an OIDC provider's discovery document",
     fields,
     isPublic: true,
-    handle: (call, { name }) => ({ reply: buildPublicDocumentReply(buildMetadata(call, requireProvider(call, name))) }),
+    handle: (call, { name }) => ({
+      reply: allowAnyOrigin(buildPublicDocumentReply(buildMetadata(call, requireProvider(call, name)))),
+    }),
   }),
   route.harmless({
     operation: 'read',
@@ -70,7 +73,8 @@ export const discoveryRoutes: readonly Route<IdentityFact>[] = [
     handle: (call, { name }) => {
       const provider = requireProvider(call, name);
       const clients = listClients(call.state).filter(({ clientId }) => allowsClient(provider, clientId));
-      return { reply: buildJwksReply(listPublishedKeyVersions(call, [...new Set(clients.map(({ key }) => key))])) };
+      const versions = listPublishedKeyVersions(call, [...new Set(clients.map(({ key }) => key))]);
+      return { reply: allowAnyOrigin(buildJwksReply(versions)) };
     },
   }),
 ];

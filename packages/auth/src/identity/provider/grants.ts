@@ -1,5 +1,5 @@
 // A grant is one authorization of a client by an entity. Its code and tokens contain its ID, and it stores their hashes.
-import { hash } from 'node:crypto';
+import { createHmac, hash } from 'node:crypto';
 import type { CredentialStore } from '@lockstep/contract/credential-store';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
@@ -35,10 +35,22 @@ export function getFamily(refreshToken: string): string {
   return refreshToken.slice(0, familyLength);
 }
 
-/** Generates a grant's first refresh token, or the successor of `previous`. */
-export function generateRefreshToken(call: Pick<Call, 'random'>, grantId: string, previous?: string): string {
-  const family = getFamily(previous ?? generateCredential(call, 'refresh', grantId));
-  return family + generateAlphanumeric(call.random, secretLength);
+export interface GrantTokens {
+  readonly accessToken: string;
+  readonly refreshToken: string;
+}
+
+/**
+ * Derives the tokens that replace a used refresh token. A repeated refresh therefore gets the same ones, although the state
+ * has only their hashes. Without the salt, which never leaves the cluster, a token reveals nothing about its successors.
+ */
+export function deriveTokens({ id, salt }: Pick<OidcGrant, 'id' | 'salt'>, usedToken: string): GrantTokens {
+  let counter = 0;
+  const random = (): Buffer => createHmac('sha256', salt).update(`${counter++} ${usedToken}`).digest();
+  return {
+    accessToken: generateCredential({ random }, 'access', id),
+    refreshToken: getFamily(usedToken) + generateAlphanumeric(random, secretLength),
+  };
 }
 
 /** Returns SHA-256 in base64url, which is also PKCE's S256. Comparing two results reveals nothing about their inputs. */

@@ -9,7 +9,7 @@ import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
 import type { IdentityFact, OidcClient, OidcGrant, OidcKey, OidcProvider } from '../facts.generated.ts';
 import { isActiveKeyVersion } from '../oidc/signing-keys.ts';
 import { getProviderUrls } from './discovery-routes.ts';
-import { generateCredential, generateRefreshToken, getFamily, hashCredential } from './grants.ts';
+import { deriveTokens, generateCredential, getFamily, type GrantTokens, hashCredential } from './grants.ts';
 import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError, refuseTokenRequest } from './oauth-reply.ts';
 import { renderScopeClaims, resolveSubject } from './subject.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
@@ -28,6 +28,8 @@ interface Exchange {
   readonly refreshToken?: string;
 }
 
+type SubjectClaims = JsonObject & { readonly sub: string };
+
 /**
  * Checks a grant's entity again, and replaces the grant's tokens. Issues a refresh token if `grant.refreshExpiresMs` is in
  * the future.
@@ -38,47 +40,85 @@ export async function issueTokens(
   grant: OidcGrant,
   { scopes, code, refreshToken: previous }: Exchange,
 ): Promise<Decision<IdentityFact>> {
-  const { provider, client, key } = issuer;
-  const subject = resolveSubject(call, grant, client);
-  if ('refusal' in subject) return endGrant(grant, createOAuthError('invalid_grant', subject.refusal));
-  const rendered = renderScopeClaims(call, provider, scopes, subject);
-  if (isOAuthError(rendered)) return endGrant(grant, rendered);
+  const { client } = issuer;
+  const resolved = resolveClaims(call, issuer, grant, scopes);
+  if (isOAuthError(resolved)) return endGrant(grant, resolved);
   requireTtlOutsideStep(call, Math.min(client.accessTokenTtlSeconds, client.idTokenTtlSeconds));
-  const accessToken = generateCredential(call, 'access', grant.id);
-  const refreshToken = grant.refreshExpiresMs > call.now ? generateRefreshToken(call, grant.id, previous) : undefined;
+  const salt = call.random(32).toString('base64url');
+  // The first tokens succeed one that nobody has. The family alone would not do, because each refresh token contains it.
+  const tokens = deriveTokens({ id: grant.id, salt }, previous ?? generateCredential(call, 'refresh', grant.id) + salt);
+  const canRefresh = grant.refreshExpiresMs > call.now;
   const accessExpiresMs = call.now + client.accessTokenTtlSeconds * 1000;
   const updated: OidcGrant = {
     ...grant,
+    salt,
+    issuedMs: call.now,
     // A refreshed ID token has no nonce (OpenID Connect Core, section 12.2).
     nonce: '',
     expiresMs: Math.max(accessExpiresMs, grant.refreshExpiresMs),
-    accessTokenHash: hashCredential(accessToken),
+    accessTokenHash: hashCredential(tokens.accessToken),
     accessScopes: scopes,
     accessExpiresMs,
-    refreshTokenHash: refreshToken === undefined ? '' : hashCredential(refreshToken),
-    familyHash: refreshToken === undefined ? '' : hashCredential(getFamily(refreshToken)),
+    refreshTokenHash: canRefresh ? hashCredential(tokens.refreshToken) : '',
+    familyHash: canRefresh ? hashCredential(getFamily(tokens.refreshToken)) : '',
     idTokenExpiresMs:
       1000 * (Math.floor(call.now / 1000) + capTtlByAccessGrants(call, client.idTokenTtlSeconds, grant.links)),
   };
-  const idToken = await signIdToken(call, issuer, updated, {
-    ...rendered.claims,
-    sub: subject.sub,
+  const claims = {
+    ...resolved.claims,
     nonce: grant.nonce || undefined,
-    at_hash: hashForClaim(key.algorithm, accessToken),
-    c_hash: code === undefined ? undefined : hashForClaim(key.algorithm, code),
+    c_hash: code === undefined ? undefined : hashForClaim(issuer.key.algorithm, code),
+  };
+  const decision = await replyWithTokens(call, issuer, updated, { ...tokens, claims });
+  return { ...decision, facts: [{ type: 'oidcGrantStored', ...updated }] };
+}
+
+/** Checks a grant's entity again, and returns the tokens that have replaced `usedToken`. Extends no lifetime. */
+export async function repeatTokens(
+  call: Call,
+  issuer: TokenIssuer,
+  grant: OidcGrant,
+  usedToken: string,
+): Promise<Decision<IdentityFact>> {
+  const resolved = resolveClaims(call, issuer, grant, grant.accessScopes);
+  if (isOAuthError(resolved)) return endGrant(grant, resolved);
+  return await replyWithTokens(call, issuer, grant, { ...deriveTokens(grant, usedToken), ...resolved });
+}
+
+function resolveClaims(
+  call: Call,
+  { provider, client }: TokenIssuer,
+  grant: OidcGrant,
+  scopes: readonly string[],
+): { readonly claims: SubjectClaims } | OAuthError {
+  const subject = resolveSubject(call, grant, client);
+  if ('refusal' in subject) return createOAuthError('invalid_grant', subject.refusal);
+  const rendered = renderScopeClaims(call, provider, scopes, subject);
+  return isOAuthError(rendered) ? rendered : { claims: { ...rendered.claims, sub: subject.sub } };
+}
+
+async function replyWithTokens(
+  call: Call,
+  issuer: TokenIssuer,
+  grant: OidcGrant,
+  { accessToken, refreshToken, claims }: GrantTokens & { readonly claims: SubjectClaims },
+): Promise<Decision<IdentityFact>> {
+  const idToken = await signIdToken(call, issuer, grant, {
+    ...claims,
+    at_hash: hashForClaim(issuer.key.algorithm, accessToken),
   });
   const reply = buildOAuthReply({
     token_type: 'Bearer',
     access_token: accessToken,
-    expires_in: client.accessTokenTtlSeconds,
+    // Some clients take 0 for a token that never expires.
+    expires_in: Math.max(1, Math.floor((grant.accessExpiresMs - call.now) / 1000)),
     id_token: idToken,
-    refresh_token: refreshToken,
-    scope: ['openid', ...scopes].join(' '),
+    refresh_token: grant.refreshTokenHash === '' ? undefined : refreshToken,
+    scope: ['openid', ...grant.accessScopes].join(' '),
   });
   return {
-    facts: [{ type: 'oidcGrantStored', ...updated }],
     // The request has no caller, so its audit line names the entity.
-    reply: { ...reply, data: { ...reply.data, sub: subject.sub } },
+    reply: { ...reply, data: { ...reply.data, sub: claims.sub } },
     isSecret: true,
   };
 }
@@ -97,7 +137,7 @@ function signIdToken(
   call: Call,
   { provider, client, key }: TokenIssuer,
   grant: OidcGrant,
-  claims: JsonObject & { readonly sub: string },
+  claims: SubjectClaims,
 ): Promise<string> {
   const signing = key.versions.find(isActiveKeyVersion);
   assert(signing !== undefined, "a client's key has a current version");
@@ -107,7 +147,7 @@ function signIdToken(
     ...binding,
     iss: getProviderUrls(call, provider).issuer,
     aud: client.clientId,
-    iat: Math.floor(call.now / 1000),
+    iat: Math.floor(grant.issuedMs / 1000),
     auth_time: grant.authTimeSeconds || undefined,
     namespace: call.namespace.id,
     [provenanceClaim]: call.cluster.signProvenance(grant.links, binding),

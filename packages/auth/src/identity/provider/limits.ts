@@ -14,6 +14,8 @@ export const codeTtlSeconds = 300;
 export const recentLoginSeconds = 300;
 /** Maximum `refresh_token_ttl`. A refresh does not consult the auth method, so every user must log in again eventually. */
 export const refreshTtlSecondsMax: number = 90 * 86_400;
+/** Time for which a client may repeat a refresh. It covers concurrent requests, and a retry after an election. */
+export const refreshGraceMs = 10_000;
 /** Maximum unredeemed codes of one entity for one client. A further one replaces the oldest. */
 export const codesPerEntityMax = 16;
 /** Maximum redeemed grants of one entity for one client. A further one replaces the least recently refreshed. */

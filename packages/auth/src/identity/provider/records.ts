@@ -98,7 +98,7 @@ export function allowsClient(owner: Pick<OidcProvider, 'allowedClientIds'>, clie
 
 /** Returns a stored grant, even if it has expired. */
 export function readGrant(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: string): OidcGrant | undefined {
-  const times = ['expiresMs', 'accessExpiresMs', 'refreshExpiresMs'] as const;
+  const times = ['expiresMs', 'accessExpiresMs', 'refreshExpiresMs', 'issuedMs'] as const;
   return readTimedRecord(state, grantStorageKey(id), oidcGrantCodec.decode, times);
 }
 

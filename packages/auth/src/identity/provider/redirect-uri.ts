@@ -35,6 +35,16 @@ export function isLocalRedirectUri(uri: string): boolean {
  * loopback URI may have any port (RFC 8252, section 7.3).
  */
 export function matchesRedirectUri(registered: readonly string[], uri: string): boolean {
-  const omitLoopbackPort = (one: string): string => one.replace(loopbackPattern, '$1');
   return isValidRedirectUri(uri) && registered.map(omitLoopbackPort).includes(omitLoopbackPort(uri));
+}
+
+/** Reports whether an `Origin` header has the scheme, host and port of a registered URI. A loopback origin may have any port. */
+export function matchesRedirectOrigin(registered: readonly string[], origin: string): boolean {
+  return registered
+    .flatMap((uri) => URL.parse(uri) ?? [])
+    .some(({ protocol, host }) => host !== '' && omitLoopbackPort(`${protocol}//${host}`) === omitLoopbackPort(origin));
+}
+
+function omitLoopbackPort(uri: string): string {
+  return uri.replace(loopbackPattern, '$1');
 }

@@ -5,9 +5,10 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { IdentityFact, OidcClient, OidcGrant } from '../facts.generated.ts';
 import { findSigningKey } from '../oidc/signing-keys.ts';
-import { findGrantOf, getFamily, hashCredential } from './grants.ts';
-import { endGrant, issueTokens, type TokenIssuer } from './issue-tokens.ts';
-import { parameterLengthMax } from './limits.ts';
+import { allowClientOrigin } from './cors.ts';
+import { deriveTokens, findGrantOf, getFamily, hashCredential } from './grants.ts';
+import { endGrant, issueTokens, repeatTokens, type TokenIssuer } from './issue-tokens.ts';
+import { parameterLengthMax, refreshGraceMs } from './limits.ts';
 import { createOAuthError, isOAuthError, type OAuthError, refuseTokenRequest } from './oauth-reply.ts';
 import { allowsClient, findClientById, findProvider, isRedeemed } from './records.ts';
 import { createNameField } from './resource-routes.ts';
@@ -24,7 +25,7 @@ const fields = {
   code: secretField(parameter('Authorization code')),
   redirect_uri: parameter('Redirect URI of the authorization request'),
   code_verifier: secretField(parameter('PKCE code verifier')),
-  refresh_token: secretField(parameter('Refresh token. Each can be used once')),
+  refresh_token: secretField(parameter('Refresh token. A second use after ten seconds ends the login')),
   scope: parameter('For a refresh, some of the granted scopes; defaults to all'),
 };
 type TokenRequest = FieldValues<typeof fields>;
@@ -38,22 +39,31 @@ export const tokenRoute: Route<IdentityFact> = createRouteFactory<IdentityFact>(
   fields,
   isPublic: true,
   handle: async (call, input) => {
-    const issuer = findIssuer(call, input);
-    if (isOAuthError(issuer)) return refuseTokenRequest(issuer);
-    if (input.grant_type === 'authorization_code') return await redeemCode(call, issuer, input);
-    if (input.grant_type === 'refresh_token') return await refresh(call, issuer, input);
-    return refuseTokenRequest(
-      input.grant_type === ''
-        ? createOAuthError('invalid_request', 'grant_type parameter is required')
-        : createOAuthError('unsupported_grant_type', 'unsupported grant_type value'),
-    );
+    const client = authenticateClient(call, input);
+    const decision = await exchange(call, findIssuer(call, input.name, client), input);
+    if (isOAuthError(client) || typeof decision.reply === 'function') return decision;
+    return { ...decision, reply: allowClientOrigin(call, client, decision.reply) };
   },
 });
 
-function findIssuer(call: Call, input: TokenRequest): TokenIssuer | OAuthError {
-  const provider = findProvider(call.state, input.name);
+async function exchange(
+  call: Call,
+  issuer: TokenIssuer | OAuthError,
+  input: TokenRequest,
+): Promise<Decision<IdentityFact>> {
+  if (isOAuthError(issuer)) return refuseTokenRequest(issuer);
+  if (input.grant_type === 'authorization_code') return await redeemCode(call, issuer, input);
+  if (input.grant_type === 'refresh_token') return await refresh(call, issuer, input);
+  return refuseTokenRequest(
+    input.grant_type === ''
+      ? createOAuthError('invalid_request', 'grant_type parameter is required')
+      : createOAuthError('unsupported_grant_type', 'unsupported grant_type value'),
+  );
+}
+
+function findIssuer(call: Call, name: string, client: OidcClient | OAuthError): TokenIssuer | OAuthError {
+  const provider = findProvider(call.state, name);
   if (provider === undefined) return createOAuthError('invalid_request', 'provider not found');
-  const client = authenticateClient(call, input);
   if (isOAuthError(client)) return client;
   if (client.isDisabled || !allowsClient(provider, client.clientId))
     return createOAuthError('invalid_client', 'client is not authorized to use the provider');
@@ -127,8 +137,9 @@ async function refresh(call: Call, issuer: TokenIssuer, input: TokenRequest): Pr
   if (grant?.familyHash !== hashCredential(getFamily(refreshToken))) return refuseTokenRequest(unknownGrant);
   const error = findOwnerError(grant, issuer);
   if (error !== undefined) return refuseTokenRequest(error);
+  const isUsed = grant.refreshTokenHash !== hashCredential(refreshToken);
   // Either this request or the earlier one came from a thief (RFC 9700, section 4.14.2).
-  if (grant.refreshTokenHash !== hashCredential(refreshToken))
+  if (isUsed && !isRepeatable(call, grant, refreshToken))
     return endGrant(grant, createOAuthError('invalid_grant', 'the refresh token was already used; log in again'));
   // A shorter `refresh_token_ttl` also applies to existing grants, from their next refresh.
   const refreshExpiresMs = Math.min(grant.refreshExpiresMs, call.now + issuer.client.refreshTokenTtlSeconds * 1000);
@@ -139,5 +150,16 @@ async function refresh(call: Call, issuer: TokenIssuer, input: TokenRequest): Pr
   const scopes = issuer.provider.scopes.filter((scope) => requested.includes(scope));
   if (input.scope !== '' && scopes.some((scope) => !grant.scopes.includes(scope)))
     return refuseTokenRequest(createOAuthError('invalid_scope', 'scope exceeds that of the authorization'));
-  return await issueTokens(call, issuer, { ...grant, refreshExpiresMs }, { scopes, refreshToken });
+  if (!isUsed) return await issueTokens(call, issuer, { ...grant, refreshExpiresMs }, { scopes, refreshToken });
+  if (scopes.join(' ') !== grant.accessScopes.join(' '))
+    return refuseTokenRequest(createOAuthError('invalid_scope', 'a repeated refresh must have the scope of the first'));
+  return await repeatTokens(call, issuer, grant, refreshToken);
+}
+
+/** Reports whether a used refresh token is that of the grant's last refresh, and within its grace period. */
+function isRepeatable(call: Call, grant: OidcGrant, usedToken: string): boolean {
+  if (hashCredential(deriveTokens(grant, usedToken).refreshToken) !== grant.refreshTokenHash) return false;
+  const graceEndMs = grant.issuedMs + refreshGraceMs;
+  requireExpiryOutsideStep(call, graceEndMs);
+  return call.now < graceEndMs;
 }

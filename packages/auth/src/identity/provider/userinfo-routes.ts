@@ -1,7 +1,8 @@
 // The UserInfo endpoint (OpenID Connect Core, section 5.3). It is the only route that accepts an access token.
 import { type Call, createRouteFactory, type Reply, type Route } from '@lockstep/contract/engine';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
-import type { IdentityFact } from '../facts.generated.ts';
+import type { IdentityFact, OidcClient, OidcGrant } from '../facts.generated.ts';
+import { allowAnyOrigin, allowClientOrigin } from './cors.ts';
 import { findGrantOf, hashCredential } from './grants.ts';
 import { buildOAuthReply, createOAuthError, isOAuthError, type OAuthError } from './oauth-reply.ts';
 import { allowsClient, findClient, findProvider } from './records.ts';
@@ -21,20 +22,28 @@ export const userinfoRoutes: readonly Route<IdentityFact>[] = (['read', 'write']
 
 function readUserinfo(call: Call, name: string): Reply {
   const token = call.from?.bearerToken?.revealText();
-  if (token === undefined)
-    return refuse(createOAuthError('invalid_token', 'access token must be sent as a Bearer token'));
+  if (token === undefined) return refuseToken('access token must be sent as a Bearer token');
   const grant = findGrantOf(call, 'access', token);
   if (grant?.accessTokenHash !== hashCredential(token) || grant.accessExpiresMs <= call.now || grant.provider !== name)
-    return refuse(createOAuthError('invalid_token', 'access token is invalid or expired'));
+    return refuseToken('access token is invalid or expired');
   requireExpiryOutsideStep(call, grant.accessExpiresMs);
-  const provider = findProvider(call.state, name);
   const client = findClient(call.state, grant.clientName);
+  return allowClientOrigin(call, client, readClaims(call, grant, client));
+}
+
+function readClaims(call: Call, grant: OidcGrant, client: OidcClient | undefined): Reply {
+  const provider = findProvider(call.state, grant.provider);
   if (provider === undefined || client === undefined || client.isDisabled || !allowsClient(provider, client.clientId))
     return refuse(createOAuthError('access_denied', 'client is not authorized to use the provider'));
   const subject = resolveSubject(call, grant, client);
   if ('refusal' in subject) return refuse(createOAuthError('access_denied', subject.refusal));
   const rendered = renderScopeClaims(call, provider, grant.accessScopes, subject);
   return isOAuthError(rendered) ? refuse(rendered) : buildOAuthReply(rendered.claims);
+}
+
+/** An invalid token has no client, but its page must learn that it needs a new one. */
+function refuseToken(description: string): Reply {
+  return allowAnyOrigin(refuse(createOAuthError('invalid_token', description)));
 }
 
 /** RFC 6750, section 3. */

@@ -58,7 +58,7 @@ export function readOnlySysRoutes(runtime: StateReader): readonly Route<never>[]
     route.harmless({
       operation: 'read',
       path: 'config/cors',
-      summary: 'Report that CORS is off; it cannot be enabled',
+      summary: 'Report that CORS is off; only OIDC providers allow other origins',
       needsSudo: true,
       fields: {},
       handle: () => ({ reply: { data: { enabled: false } } }),

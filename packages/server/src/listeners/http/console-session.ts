@@ -13,8 +13,8 @@ const cookiePattern = new RegExp(`(?:^|; *)${cookieName}=([\\w-]{1,512})(?:;|$)`
 /**
  * Returns the console's mode, and the cookie as the request's token if the request has no other.
  *
- * Two checks each prevent cross-site request forgery. Another origin cannot send `X-Lockstep-Console`, because the listener
- * allows no CORS preflight. Only the browser sets `Sec-Fetch-Site`, which unlike `Host` passes a load balancer unchanged.
+ * Two checks each prevent cross-site request forgery. Another origin cannot send `X-Lockstep-Console`, because no CORS
+ * preflight allows it. Only the browser sets `Sec-Fetch-Site`, which unlike `Host` passes a load balancer unchanged.
  *
  * @throws {LockstepError} `invalid-input` if a request for the session route fails these checks.
  */

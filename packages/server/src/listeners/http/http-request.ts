@@ -182,6 +182,10 @@ interface ParsedOperation {
   readonly query: Parameters;
 }
 
+/** Matches the endpoints of an OIDC provider that a page of another origin may call, and captures the provider's path. */
+const corsEndpointPattern =
+  /^((?:.+\/)?identity\/oidc\/provider\/[^/]+)\/(?:token|userinfo|\.well-known\/(?:keys|openid-configuration))$/;
+
 function parseOperation(method: string, path: string, query: Parameters): ParsedOperation {
   switch (method) {
     case 'GET':
@@ -192,6 +196,12 @@ function parseOperation(method: string, path: string, query: Parameters): Parsed
       // Only health checks and ACME clients use HEAD. The response body is omitted.
       if (path === 'sys/health' || path.endsWith('/acme/new-nonce')) return { path, operation: 'read', query };
       break;
+    case 'OPTIONS': {
+      // A CORS preflight reads the provider's discovery document, which has the headers. A secret's path can look the same.
+      const provider = corsEndpointPattern.exec(path)?.[1];
+      if (provider === undefined) break;
+      return { path: `${provider}/.well-known/openid-configuration`, operation: 'read', query: {} };
+    }
     case 'LIST':
       return { path, operation: 'list', query: omitParameter(query, 'list') };
     case 'SCAN':

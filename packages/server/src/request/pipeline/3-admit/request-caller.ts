@@ -124,6 +124,10 @@ export class NetworkOrigin implements RequestNetworkOrigin {
     return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
   }
 
+  get webOrigin(): string | undefined {
+    return this.#request.headerValues?.('origin')?.[0];
+  }
+
   get bearerToken(): Secret | undefined {
     this.wasBearerTokenRead = true;
     return findBearerToken(this.#request);
