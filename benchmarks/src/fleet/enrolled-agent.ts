@@ -16,7 +16,7 @@ import {
 } from './simulated-agent.ts';
 
 /** Fails for version 0 of the common secret. */
-const reload = ['sh', '-c', '. "$LOCKSTEP_DIRECTORY/env"; [ "$COMMON_VERSION" != 0 ]'];
+const reload = ['sh', '-c', '! grep -qsx COMMON_VERSION=0 "$LOCKSTEP_DIRECTORY/env"'];
 
 /** Starts the whole agent of an enrolled host in a new folder below `parent`. Its records follow the files that it writes. */
 export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin, parent: string): SimulatedAgent {

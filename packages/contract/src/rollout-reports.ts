@@ -41,7 +41,7 @@ export type RolloutRequest = {
 export type RolloutAssignment = {
   /** True if the host has a slot, and must test the revision. Otherwise it delivers the revision at once. */
   readonly is_trial: boolean;
-  /** True if the host should ask for a slot once it runs the revision. */
+  /** False if this is the newest revision, and it has passed a trial. Otherwise the host still needs a slot. */
   readonly is_waiting: boolean;
   readonly id: string;
   readonly version: number;

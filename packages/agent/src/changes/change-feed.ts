@@ -126,7 +126,11 @@ class ChangeFeed {
       this.#selector.recordSuccess(index);
       this.#logChange('subscribed to changes');
     };
-    const onEvent = (text: string): void => this.#noteEvent(JSON.parse(text).data?.event?.metadata?.data_path);
+    const onEvent = (text: string): void => {
+      const { event_type: type, event } = JSON.parse(text).data ?? {};
+      // The data path of a rollout's event is the definition, which has not changed.
+      this.#noteEvent(type === 'service/rollout' ? event?.metadata?.path : event?.metadata?.data_path);
+    };
     const expiry = this.#selector.isFallback(index) ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
       const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);

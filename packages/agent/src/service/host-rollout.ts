@@ -40,6 +40,8 @@ export class HostRollout {
   readonly #path: string;
   #assignment: RolloutAssignment | undefined;
   #trial: Trial | undefined;
+  /** False once the host is known to run the newest revision. */
+  #isWaiting = true;
   #checking = new AbortController();
   #confirmed = new Set<string | undefined>();
   #stops: readonly (() => void)[] = [];
@@ -73,7 +75,9 @@ export class HostRollout {
       result: phase === 'running' || phase === 'passed' ? phase : 'failed',
       error: error.slice(0, trialErrorLengthMax).replaceAll(/\p{C}/gu, ' '),
     };
+    this.#isWaiting = true;
     this.#assignment = await this.#send(data, signal);
+    this.#isWaiting = this.#assignment?.is_waiting === true;
     if (phase === 'passed') this.settled = held;
     if (phase === 'passed' || phase === 'returned') this.#trial = undefined;
     // The next request returns the slot.
@@ -97,7 +101,7 @@ export class HostRollout {
       throw error;
     });
     // The host may need a slot next, or have one to return.
-    if (isCanceled || (revision?.id !== before?.id && assignment?.is_waiting === true)) this.#options.wake();
+    if (isCanceled || (revision?.id !== before?.id && this.#isWaiting)) this.#options.wake();
   }
 
   /** Follows the changes that can affect the assignment. Returns false if it must be polled. */
@@ -106,6 +110,7 @@ export class HostRollout {
     const { watched = [], etag, is_readable: isReadable = true } = this.#assignment ?? {};
     const watchPath = this.#context.changes.getWatcher(host);
     const stops = watched.map((path) => watchPath(path, wake));
+    stops.push(watchPath(this.#path, () => (this.#isWaiting ? wake() : undefined)));
     const hold = (holder: HostSession, item: HeldItem & { readonly kind: 'read' }): boolean => {
       const { set, clear } = this.#context.revalidators.openHold(host, () => {
         this.#confirmed.delete(item.etag);

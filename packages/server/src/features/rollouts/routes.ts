@@ -131,7 +131,7 @@ function formatAssignment(rollout: Rollout, { revision, isTrial }: Assignment): 
   const { context, newest } = rollout;
   return {
     is_trial: isTrial,
-    is_waiting: newest.haltedHost === '' && !(revision.id === newest.id && newest.hasPassed),
+    is_waiting: revision.id !== newest.id || !newest.hasPassed,
     id: revision.id,
     version: revision.version,
     delivery: JSON.parse(revision.deliveryJson || 'null'),
