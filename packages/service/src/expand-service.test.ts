@@ -178,7 +178,11 @@ describe('a host group', () => {
   test('can mint nothing without services', () => {
     const derived = expandHostGroup('web', [], createEnvironment());
     expect(derived.map(({ path }) => path)).toEqual(['sys/policies/acl/hosts-web', 'auth/approle/role/hosts-web']);
-    expect(listGrants(toAcl(derived), 'update')).toEqual(['spiffe/trust_bundle/report', 'sys/hosts/self', 'sys/services/+/rollout']);
+    expect(listGrants(toAcl(derived), 'update')).toEqual([
+      'spiffe/trust_bundle/report',
+      'sys/hosts/self',
+      'sys/services/+/rollout',
+    ]);
   });
 
   test.each([2, 200])(

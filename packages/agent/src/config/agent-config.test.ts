@@ -64,7 +64,10 @@ describe('readAgentConfig', () => {
     [`${login}services:\n  a: { files: {} }`, '3: services.a.files is unknown here'],
     [`${login}services:\n  a: { health: [b] }`, '3: services.a.health needs reload'],
     [`${login}services:\n  a: { health_timeout: 9s }`, '3: services.a.health_timeout needs health'],
-    [`${login}services:\n  a: { reload: [b], health: [b], health_timeout: 4m }`, '3: services.a.health_timeout must be at most 180s'],
+    [
+      `${login}services:\n  a: { reload: [b], health: [b], health_timeout: 4m }`,
+      '3: services.a.health_timeout must be at most 180s',
+    ],
     [`${login}services:\n  a: hunter2`, '3: services.a must be a mapping'],
     [`${login}services:\n  a: { user: no-such-user }`, '3: services.a.user is not a user of this machine'],
     [`${login}services:\n  a: { group: 7 }\n  b: { group: 7 }`, '4: services.b has the same group as a'],
