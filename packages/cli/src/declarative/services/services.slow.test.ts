@@ -155,7 +155,7 @@ describe('plan and apply', () => {
   });
 
   test.each([
-    ['env: { PORT: 8080 }', ':23: service "shop-orders": env.PORT must be the path of a secret'],
+    ['env: { PORT: 8080 }', ':23: service "shop-orders": env.PORT must name one secret'],
     ['env: { API: secret/shop/* }', ':23: service "shop-orders": env.API must name one secret'],
     ['env: { API: secret/bank/key }', /:23: .*"shop-orders": env.API needs "read" on "secret\/data\/bank\/key"/],
     ['env: { API: vault/shop/key }', /:23: .*"shop-orders": env.API .* no secrets engine is mounted/],
@@ -225,7 +225,7 @@ describe('plan and apply', () => {
 test('the schema describes services, also in a child namespace', async () => {
   const { properties, definitions } = JSON.parse((await harness.lockstep('schema')).out);
   const keys = Object.keys(properties.services.additionalProperties.properties);
-  expect(keys).toEqual(['owner', 'runs_on', 'env', 'files', 'peers']);
+  expect(keys).toEqual(['owner', 'runs_on', 'env_from', 'env', 'require', 'allow', 'rollout', 'files', 'peers']);
   expect(definitions.namespace.properties.services).toEqual(properties.services);
 });
 
