@@ -67,7 +67,12 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'plugin-host': ['contract', 'net/concurrency-limiter', 'x509'],
 
   // The web console uses only the HTTP API.
-  console: ['contract/access-reports', 'contract/containment-reports', 'contract/service-reports'],
+  console: [
+    'contract/access-reports',
+    'contract/containment-reports',
+    'contract/service-place',
+    'contract/service-reports',
+  ],
 
   storage: ['contract', 'core', 'seal'],
 
@@ -146,6 +151,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/plugin-file',
     'contract/policy-name',
     'contract/secret',
+    'contract/service-place',
     'contract/service-reports',
     'contract/standby-rules',
     'contract/text-table',
